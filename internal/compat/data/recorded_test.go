@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 var record = flag.Bool("record", false, "write what this version answers to testdata, instead of comparing it")
@@ -91,12 +92,32 @@ func compare(t *testing.T, dir, name string, said any) {
 	if err := errors.Join(json.Unmarshal(before, &want), json.Unmarshal(text, &got)); err != nil {
 		t.Fatal(err)
 	}
+	expire(want)
 	differences := differ(name, want, got)
 	for _, d := range differences[:min(len(differences), 20)] {
 		t.Error(d)
 	}
 	if more := len(differences) - 20; more > 0 {
 		t.Errorf("and %d more", more)
+	}
+}
+
+// expire changes the recorded status of each access key that has expired since it was recorded.
+func expire(recorded any) {
+	switch v := recorded.(type) {
+	case []any:
+		for _, element := range v {
+			expire(element)
+		}
+	case map[string]any:
+		text, _ := v["expiresAt"].(string)
+		at, err := time.Parse(time.RFC3339Nano, text)
+		if err == nil && at.Before(time.Now()) && v["status"] == "ACTIVE" {
+			v["status"] = "EXPIRED"
+		}
+		for _, field := range v {
+			expire(field)
+		}
 	}
 }
 

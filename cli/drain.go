@@ -80,8 +80,12 @@ func (a *app) awaitDrained(ctx context.Context, api *client.Client, n *client.No
 			return nil
 		}
 		n = e.Node
-		if e.Type == muster.EventChange {
+		switch {
+		case e.Type == muster.EventChange:
 			_, _ = fmt.Fprintf(a.std.Err, "%s: %s\n", n.ID, oneLine(e.Reason))
+		case n.Drain != nil && n.Drain.Stopping && n.Drain.Done == nil: // since before the watch began
+			_, _ = fmt.Fprintf(a.std.Err, "%s: the drain's deadline has passed: stopping the remaining instances\n",
+				n.ID)
 		}
 		if e.Left || n.Drain == nil || n.Drain.Done != nil {
 			return errDecided

@@ -62,11 +62,11 @@ test-upgrade: ## upgrade a running cluster of the last release in place, agents 
 
 test-packages: ## install the program in the ways that docs/install.md describes: as root
 	@internal/build/setup.sh test
-	@internal/build/setup.sh package openssh-server qemu-user-static rpm sudo
+	@internal/build/setup.sh package mmdebstrap openssh-server qemu-user-static rpm sudo
 	@$(MAKE) --no-print-directory $(BIN)
 	@ARCH=amd64 VERSION=0.0.1 OUT=bin/test-packages/0.0.1 internal/build/package.sh
 	@VERSION=0.0.2 OUT=bin/test-packages/0.0.2 internal/build/package.sh
-	go test -tags=packages -count=1 -timeout=15m -run='^TestPackages_' ./cmd/muster
+	go test -tags=packages -count=1 -timeout=30m -run='^TestPackages_' ./cmd/muster
 
 proof: ## run the long proofs, or one of them with ONLY=NAME: minutes to hours, as root
 	@internal/build/setup.sh test

@@ -39,10 +39,12 @@ func readPage(t *testing.T) map[string][]string {
 	return commands
 }
 
-// bootPackaged boots a host with apt that has the packages of a directory, and more programs of this machine.
-func bootPackaged(t *testing.T, packages string, programs ...string) packaged {
+// bootPackaged boots a host with apt that has the packages of a directory, and more programs. It is a fresh
+// Debian of the given release, or else made of this machine's packages.
+func bootPackaged(t *testing.T, release, packages string, programs ...string) packaged {
 	t.Helper()
 	h := testhost.Boot(t, testhost.Options{
+		Release:  release,
 		Binds:    map[string]string{"/opt/built": packages},
 		Packages: append(programs, "apt", "dpkg", "diffutils", "tar", "e2fsprogs", "curl"),
 	})
@@ -97,11 +99,21 @@ func within(t *testing.T, what string, ok func() bool) {
 // TestPackages_Debian installs, uses, upgrades and removes the package by the commands in docs/install.md. A second
 // host joins the first.
 func TestPackages_Debian(t *testing.T) {
+	for _, release := range []string{"bookworm", "trixie"} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			followInstallPage(t, release)
+		})
+	}
+}
+
+func followInstallPage(t *testing.T, release string) {
 	packages, err := filepath.Abs("../../bin/test-packages")
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, second := bootPackaged(t, packages), bootPackaged(t, packages)
+	first, second := bootPackaged(t, release, packages), bootPackaged(t, release, packages)
+	first.Run(t, "grep", "-x", "VERSION_CODENAME="+release, "/etc/os-release")
 	connect(t, first, second)
 	for _, h := range []packaged{first, second} {
 		h.offer(t, "0.0.1")

@@ -17,8 +17,8 @@ func keyedHosts(t *testing.T) (server, other packaged) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server = bootPackaged(t, packages, "openssh-client")
-	other = bootPackaged(t, packages, "gzip", "openssh-server", "sudo")
+	server = bootPackaged(t, "", packages, "openssh-client")
+	other = bootPackaged(t, "", packages, "gzip", "openssh-server", "sudo")
 	connect(t, server, other)
 	server.offer(t, "0.0.1")
 	server.follow(t, "Install the package", 0)

@@ -16,13 +16,14 @@ import (
 )
 
 // bootTimeout is ample even on a busy machine.
-const bootTimeout = time.Minute
+const bootTimeout = 3 * time.Minute
 
 // Options configures a host.
 type Options struct {
 	ReadOnlyGroups bool              // systemd accepts resource limits but doesn't enforce them
 	Binds          map[string]string // paths of this machine to mount read-only, by their path inside
 	Packages       []string          // more packages of this machine; with apt, the host can install others
+	Release        string            // a Debian release to download, with Packages; default: this machine's packages
 }
 
 // Host is a booted host.
@@ -43,9 +44,7 @@ func Boot(t testing.TB, o Options) *Host {
 	h := &Host{o: o, name: fmt.Sprintf("%s%d-%d", prefix, os.Getpid(), booted.Add(1))}
 	h.Dir = filepath.Join("/var/tmp", h.name)
 	t.Cleanup(func() { h.close(t) })
-	ctx, cancel := context.WithTimeout(t.Context(), bootTimeout)
-	defer cancel()
-	if err := h.boot(ctx); err != nil {
+	if err := h.boot(t.Context()); err != nil {
 		log, _ := os.ReadFile(filepath.Join(h.Dir, "console"))
 		t.Fatalf("boot a host: %v\n%s", err, log)
 	}
@@ -56,9 +55,11 @@ func (h *Host) boot(ctx context.Context) error {
 	if err := os.MkdirAll(filepath.Join(h.Dir, "var-tmp"), 0o755); err != nil {
 		return err
 	}
-	if err := buildHost(ctx, h.root(), h.o.Packages...); err != nil {
+	if err := buildHost(ctx, h.root(), h.o); err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, bootTimeout)
+	defer cancel()
 	return h.up(ctx)
 }
 
@@ -190,6 +191,7 @@ func (h *Host) Reboot(t testing.TB, graceful bool) {
 	if err := sweepGroups(h.name); err != nil {
 		t.Fatal(err)
 	}
+	sweepMounts(h.name)
 	if err := h.up(ctx); err != nil {
 		t.Fatalf("boot again: %v", err)
 	}

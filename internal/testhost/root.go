@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 )
 
 //go:embed scripts
@@ -25,16 +26,21 @@ func script(dir, name string) (string, error) {
 // BuildRoot creates a Debian root file system in dir, which must not exist yet. It copies the given packages and their
 // dependencies from this machine, and leaves out packages that aren't installed here. This takes about a second.
 func BuildRoot(ctx context.Context, dir string, packages ...string) error {
+	return buildWith(ctx, "mkdeb.sh", append([]string{dir}, packages...))
+}
+
+// buildWith runs an embedded script that creates a root file system.
+func buildWith(ctx context.Context, name string, args []string) error {
 	work, err := os.MkdirTemp("", "testhost-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(work)
-	path, err := script(work, "mkdeb.sh")
+	path, err := script(work, name)
 	if err != nil {
 		return err
 	}
-	out, err := exec.CommandContext(ctx, path, append([]string{dir}, packages...)...).CombinedOutput()
+	out, err := exec.CommandContext(ctx, path, args...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("make a Debian root: %w: %s", err, out)
 	}
@@ -54,14 +60,19 @@ func masked() []string {
 	return []string{"console-getty.service", "getty.target", "systemd-timesyncd.service", "systemd-networkd.service", "systemd-resolved.service", "timers.target"}
 }
 
-// buildHost creates the root file system of a host, with more packages.
-func buildHost(ctx context.Context, dir string, more ...string) error {
-	if err := BuildRoot(ctx, dir, append(hostPackages(), more...)...); err != nil {
+// buildHost creates the root file system of a host.
+func buildHost(ctx context.Context, dir string, o Options) error {
+	name, args := "mkdeb.sh", []string{dir}
+	if o.Release != "" {
+		name, args = "release.sh", []string{dir, o.Release}
+	}
+	if err := buildWith(ctx, name, slices.Concat(args, hostPackages(), o.Packages)); err != nil {
 		return err
 	}
 	if _, err := script(dir, "init.sh"); err != nil {
 		return err
 	}
+	_ = os.Remove(filepath.Join(dir, "etc/hostname")) // this machine's, if there is one: each host has its own name
 	for _, unit := range masked() {
 		path := filepath.Join(dir, "etc/systemd/system", unit)
 		_ = os.RemoveAll(path) // exists if the unit is enabled

@@ -40,7 +40,16 @@ func killGroups(name string) {
 // sweep kills the remaining processes of a host and removes its cgroups and files.
 func sweep(name string) error {
 	err := sweepGroups(name)
+	sweepMounts(name)
 	return errors.Join(err, os.RemoveAll(filepath.Join("/var/tmp", name)))
+}
+
+// sweepMounts removes the mount that a killed systemd-nspawn of version 256 or later leaves. While it exists,
+// systemd-nspawn refuses to start a host of that name.
+func sweepMounts(name string) {
+	dir := filepath.Join("/run/systemd/nspawn/unix-export", name)
+	_ = syscall.Unmount(dir, syscall.MNT_DETACH) // fails if there is none
+	_ = os.Remove(dir)
 }
 
 // sweepGroups removes the cgroups of a host. It retries for 10 s, because killed processes take a moment to end.

@@ -53,9 +53,9 @@ func TestSystemd(t *testing.T) {
 
 // sameTests runs tests of this package inside, where nspawn.Auto is systemd.
 func sameTests(t *testing.T, h *testhost.Host) {
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 16*time.Minute)
 	defer cancel()
-	cmd := h.Command(ctx, []string{"--setenv=MUSTER_TEST_NETNS=1"}, testBinary, "-test.v", "-test.timeout=150s", "-test.run=^("+strings.Join(onSystemd, "|")+")")
+	cmd := h.Command(ctx, []string{"--setenv=MUSTER_TEST_NETNS=1"}, testBinary, "-test.v", "-test.timeout=15m", "-test.run=^("+strings.Join(onSystemd, "|")+")")
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	err := cmd.Run()

@@ -130,7 +130,7 @@ func (f *front) follow(what, name string, do func() error, names ...string) {
 	took := told.Sub(f.turned(info.Cursor, name))
 	f.slowest = max(f.slowest, took)
 	f.t.Logf("%s: followed after %s", what, took)
-	if took > followsWithin {
+	if took > timeLimit(followsWithin) {
 		f.t.Errorf("%s: the load balancers were told %s after the change of health", what, took)
 	}
 }

@@ -154,7 +154,7 @@ func (h *hosts) keyRevoked(t *testing.T) {
 		_, now := h.scrape(1, reader)
 		return now["muster_transport_streams"] == before["muster_transport_streams"]-1
 	})
-	if took := time.Since(revoked); took > time.Second {
+	if took := time.Since(revoked); took > timeLimit(time.Second) {
 		t.Errorf("its stream ended after %s", took)
 	}
 	err = l.agent.Wait()

@@ -4,11 +4,14 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
+# Debian has nginx, HAProxy and nats-server there, and not in a user's PATH.
+PATH=$PATH:/usr/sbin
 together=$(internal/build/packages.sh together)
 alone=$(internal/build/packages.sh alone)
 status=0
-go test -timeout=15m "$@" $together || status=$?
+# The time limit only ends a test that hangs. Beside other work, a package takes several times its usual time.
+go test -timeout=40m "$@" $together || status=$?
 if [ -n "$alone" ]; then
-	go test -timeout=15m -p=1 "$@" $alone || status=$?
+	go test -timeout=40m -p=1 "$@" $alone || status=$?
 fi
 exit $status

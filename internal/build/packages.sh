@@ -15,6 +15,7 @@ needs_root=(archive registry/images agent/nspawn agent/nspawn/cgroup agent/netwo
 needs_chromium=(server/console/browsertest)
 needs_node=(graph/transport/audit)
 needs_balancers=(cli/render/tooltest)
+needs_proxies=(internal/proxytest)
 needs_s3=(internal/backup/targettest)
 needs_nats=(registration/natstest)
 alone=(agent/nspawn agent/network internal/testhost cmd/muster)
@@ -32,6 +33,11 @@ leave_out() { # why, packages
 	done
 }
 
+# from_conda tells whether a program is in PATH, or where conda.sh installs its package.
+from_conda() { # package, program
+	command -v "$2" >/dev/null || [ -x "${XDG_CACHE_HOME:-$HOME/.cache}/muster-build/$1/bin/$2" ]
+}
+
 # in_lines prints the module's packages of these names, one a line.
 in_lines() { printf "$module/%s\n" "$@"; }
 
@@ -43,9 +49,11 @@ for tool in nginx haproxy promtool; do
 done
 command -v nats-server >/dev/null || leave_out "it needs nats-server" "${needs_nats[@]}"
 command -v node >/dev/null || leave_out "it needs Node.js" "${needs_node[@]}"
-
-command -v weed >/dev/null || [ -x "${XDG_CACHE_HOME:-$HOME/.cache}/muster-build/seaweedfs/bin/weed" ] ||
-	leave_out "it needs SeaweedFS, see internal/build/seaweedfs.sh" "${needs_s3[@]}"
+for tool in nginx haproxy caddy; do
+	command -v "$tool" >/dev/null || leave_out "it needs $tool" "${needs_proxies[@]}"
+done
+from_conda traefik traefik || leave_out "it needs Traefik, see internal/build/conda.sh" "${needs_proxies[@]}"
+from_conda seaweedfs weed || leave_out "it needs SeaweedFS, see internal/build/conda.sh" "${needs_s3[@]}"
 
 packages=$(go list ./...)
 if [ ${#left_out[@]} -gt 0 ]; then

@@ -17,7 +17,7 @@ shift
 # the tests need.
 build_packages=(gcc libc6-dev)
 node_packages=(systemd-container busybox-static e2fsprogs iproute2 nftables util-linux procps)
-test_packages=(chromium curl dbus haproxy nats-server nginx prometheus systemd-sysv)
+test_packages=(caddy chromium curl dbus haproxy nats-server nginx prometheus systemd-sysv)
 
 installed() {
 	if command -v dpkg-query >/dev/null; then
@@ -85,7 +85,23 @@ install() {
 		echo "setup: the packages could not be installed; all output is in $log" >&2
 		exit 1
 	fi
+	disable_servers "$@"
 	echo "setup: installed in $((SECONDS - began)) s" >&2
+}
+
+# disable_servers disables the units of those packages that are servers. Debian enables them, but only tests need
+# them, and these start their own.
+disable_servers() {
+	local package now=
+	command -v systemctl >/dev/null || return 0
+	[ ! -d /run/systemd/system ] || now=--now
+	for package; do
+		case $package in
+		caddy | haproxy | nats-server | nginx | prometheus)
+			systemctl disable $now "$package.service" >>bin/setup.log 2>&1 || true
+			;;
+		esac
+	done
 }
 
 # with_apt installs its arguments, and reports its progress to file descriptor 3.
@@ -132,6 +148,7 @@ tell_what_is_left_out() {
 			echo "setup: nothing can be built without a C compiler: SQLite is part of muster" >&2
 			exit 1
 			;;
+		caddy) echo "setup: left out without it: the tests behind reverse proxies" >&2 ;;
 		chromium) echo "setup: left out without it: the console's test in a browser" >&2 ;;
 		nats-server) echo "setup: left out without it: the discovery feed in Debian's NATS server" >&2 ;;
 		nginx | haproxy | prometheus) echo "setup: left out without $package: the templates of examples/templates" >&2 ;;
@@ -167,5 +184,5 @@ if [ ${#absent[@]} -gt 0 ]; then
 	install_or_tell "${absent[@]}"
 fi
 if [[ $want = @(test|generate) ]]; then
-	internal/build/seaweedfs.sh
+	internal/build/conda.sh
 fi

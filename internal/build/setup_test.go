@@ -41,7 +41,7 @@ func setUp(t *testing.T, what string, env string) (said, calls string, err error
 		write(t, filepath.Join(bin, name), "#!/usr/bin/env bash\n"+text+"\n")
 	}
 	for from, to := range map[string]string{
-		"setup.sh": "internal/build/setup.sh", "seaweedfs.sh": "internal/build/seaweedfs.sh", "../../go.mod": "go.mod",
+		"setup.sh": "internal/build/setup.sh", "conda.sh": "internal/build/conda.sh", "../../go.mod": "go.mod",
 	} {
 		text, err := os.ReadFile(from)
 		if err != nil {

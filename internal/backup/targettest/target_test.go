@@ -20,7 +20,7 @@ func targets(t *testing.T) map[string]string {
 	return map[string]string{"a directory": t.TempDir(), "a bucket": bucket(t)}
 }
 
-// seaweed is a server that speaks the protocol of S3; internal/build/seaweedfs.sh installs it.
+// seaweed is a server that speaks the protocol of S3; internal/build/conda.sh installs it.
 func seaweed(t *testing.T) string {
 	t.Helper()
 	if path, err := exec.LookPath("weed"); err == nil {
@@ -56,7 +56,7 @@ func bucket(t *testing.T) string {
 	server := exec.Command(seaweed(t), args...)
 	server.Stdout, server.Stderr, server.Dir = log, log, dir
 	if err := server.Start(); err != nil {
-		t.Fatalf("seaweedfs: %v; run internal/build/seaweedfs.sh", err)
+		t.Fatalf("seaweedfs: %v; run internal/build/conda.sh", err)
 	}
 	t.Cleanup(func() {
 		_ = server.Process.Kill()

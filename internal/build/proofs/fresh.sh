@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# `make test` of the last commit on fresh Debian 12 and 13, with and without systemd as PID 1, as root and as a user.
+# RELEASES, INITS and USERS choose among these eight runs. Their output is kept in bin/fresh.
+set -euo pipefail
+internal/build/setup.sh run acl mmdebstrap
+go mod download
+mkdir -p bin/fresh
+failed=0
+for release in ${RELEASES:-bookworm trixie}; do
+	for init in ${INITS:-none systemd}; do
+		for user in ${USERS:-root tester}; do
+			log=bin/fresh/$release-$init-$user.log began=$SECONDS status=0
+			internal/build/fresh/run.sh "$release" "$init" "$user" >"$log" 2>&1 </dev/null || status=$?
+			grep -E '^(test: left out|FAIL|--- FAIL)' "$log" || true
+			echo "$release, init $init, as $user: $(grep -c '^ok' "$log" || true) packages passed," \
+				"$((SECONDS - began)) s, exit $status; see $log"
+			[ $status -eq 0 ] || failed=1
+		done
+	done
+done
+exit $failed

@@ -1,0 +1,7 @@
+// Package yamlfile decodes the YAML and JSON files that people write, and encodes YAML that every reader understands
+// in the same way.
+//
+// Decoding is strict: unknown keys, duplicate keys and further documents are errors. The Go type decides how a value is
+// read, so 007 and 1.50 stay as written in a string. Null is an empty list or map, and is refused elsewhere. Errors
+// name the file, the line and the key, and never contain a value, because files may hold secrets.
+package yamlfile

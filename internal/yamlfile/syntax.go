@@ -1,0 +1,125 @@
+package yamlfile
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/goccy/go-yaml"
+	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/lexer"
+	"github.com/goccy/go-yaml/parser"
+	"github.com/goccy/go-yaml/token"
+)
+
+// The parser's time grows with the square of both numbers.
+const (
+	maxDepth  = 32
+	maxTokens = 20_000
+)
+
+// parse returns the only document of the text.
+func (d *decoder) parse(text string) (body ast.Node, err error) {
+	d.legacy = !utf8.ValidString(text)
+	var tokens token.Tokens
+	for _, t := range lexer.Tokenize(text) {
+		if t.Type != token.CommentType {
+			tokens = append(tokens, t)
+		}
+	}
+	if err := d.checkTokens(tokens); err != nil {
+		return nil, err
+	}
+	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
+	if err != nil {
+		return nil, d.syntaxError(err)
+	}
+	for _, doc := range file.Docs {
+		if doc.Body == nil || doc.Body.Type() == ast.DirectiveType {
+			continue
+		}
+		if body != nil {
+			return nil, d.errorAt(lineOf(doc.Body), "",
+				errors.New("the file has more than one document; use one file for each"))
+		}
+		body = doc.Body
+	}
+	if body == nil {
+		return nil, fmt.Errorf("%s %w", d.name, ErrEmpty)
+	}
+	ast.Walk(&linker{anchors: map[string]ast.Node{}, targets: d.targets}, body)
+	return body, nil
+}
+
+func (d *decoder) checkTokens(tokens token.Tokens) error {
+	if len(tokens) > maxTokens {
+		return fmt.Errorf("%s has more than %d keys, values and punctuation marks", d.name, maxTokens)
+	}
+	depth, dashes := 0, 0
+	for _, t := range tokens {
+		if dashes++; t.Type != token.SequenceEntryType {
+			dashes = 0
+		}
+		switch t.Type {
+		case token.SequenceStartType, token.MappingStartType:
+			depth++
+		case token.SequenceEndType, token.MappingEndType:
+			depth--
+		case token.AnchorType, token.AliasType:
+			if !d.Aliases {
+				return d.errorAt(t.Position.Line, "", errors.New(
+					"anchors and aliases are not supported; write the value out, or quote text that starts with * or &"))
+			}
+		}
+		if depth+dashes > maxDepth {
+			return d.errorAt(t.Position.Line, "", fmt.Errorf("values are nested more than %d deep", maxDepth))
+		}
+	}
+	return nil
+}
+
+// syntaxError replaces an error of the parser, whose messages quote the file.
+func (d *decoder) syntaxError(err error) error {
+	line, message := 0, ""
+	if cause, ok := errors.AsType[yaml.Error](err); ok && cause.GetToken() != nil {
+		line, message = cause.GetToken().Position.Line, cause.GetMessage()
+	}
+	advice := `check the indentation, write KEY: VALUE, and quote values that contain ": " or start with a symbol`
+	switch {
+	case strings.Contains(message, "\t"), strings.Contains(message, "tab character"):
+		advice = "indent with blanks instead of tabs"
+	case strings.Contains(message, "escape"):
+		advice = `a backslash within "…" starts an escape; write \\, or use '…'`
+	case strings.Contains(message, "quote"):
+		advice = "close the quote"
+	case strings.ContainsAny(message, "]}"), strings.Contains(message, "flow"):
+		advice = "close each [ and {, and separate the items with commas"
+	}
+	return d.errorAt(line, "", errors.New("invalid YAML: "+advice))
+}
+
+// linker finds the value of each alias: that of the last anchor of this name before it.
+type linker struct {
+	anchors map[string]ast.Node
+	targets map[*ast.AliasNode]ast.Node
+}
+
+func (l *linker) Visit(node ast.Node) ast.Visitor {
+	switch n := node.(type) {
+	case *ast.AnchorNode:
+		ast.Walk(l, n.Value) // first, so that no value can contain itself
+		l.anchors[n.Name.GetToken().Value] = n.Value
+		return nil
+	case *ast.AliasNode:
+		l.targets[n] = l.anchors[n.Value.GetToken().Value]
+	}
+	return l
+}
+
+func lineOf(node ast.Node) int {
+	if node == nil || node.GetToken() == nil {
+		return 0
+	}
+	return node.GetToken().Position.Line
+}

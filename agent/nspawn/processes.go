@@ -251,26 +251,44 @@ func (d *Driver) StopProcess(ctx context.Context, ref driver.ProcessRef, stop dr
 	if err != nil || status.State == driver.Exited {
 		return status, err
 	}
-	if err := d.stopService(ctx, at, sig, stop.Grace); err != nil {
-		return driver.ProcessStatus{}, err
-	}
-	return d.observedService(ctx, at)
+	return d.stopService(ctx, at, sig, stop.Grace)
 }
 
-func (d *Driver) stopService(ctx context.Context, at machine, sig unix.Signal, grace time.Duration) error {
+// stopService signals a process, kills it after grace, and returns how it ended.
+func (d *Driver) stopService(
+	ctx context.Context, at machine, sig unix.Signal, grace time.Duration,
+) (driver.ProcessStatus, error) {
 	d.noteStop(at)
 	if err := d.signalService(ctx, at, sig); err != nil {
-		return err
+		return driver.ProcessStatus{}, err
 	}
-	graceful, cancel := context.WithTimeout(ctx, grace)
+	if status, err := d.awaitExit(ctx, at, grace); err == nil || ctx.Err() != nil {
+		return status, err
+	}
+	if err := d.killService(ctx, at); err != nil {
+		return driver.ProcessStatus{}, err
+	}
+	return d.awaitExit(ctx, at, 30*time.Second)
+}
+
+// awaitExit waits until the end of a process is recorded. A free lock does not prove that: a supervisor that is killed
+// releases the lock too, and the process then gets a new one.
+func (d *Driver) awaitExit(ctx context.Context, at machine, limit time.Duration) (driver.ProcessStatus, error) {
+	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if err := d.awaitEnd(graceful, at); err == nil {
-		return nil
+	for limited.Err() == nil {
+		if err := d.awaitEnd(limited, at); err != nil {
+			return driver.ProcessStatus{}, err
+		}
+		if status, err := d.observedService(ctx, at); err != nil || status.State == driver.Exited {
+			return status, err
+		}
+		select { // a supervisor that fails at once must not be started in a tight loop
+		case <-limited.Done():
+		case <-time.After(100 * time.Millisecond):
+		}
 	}
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	return d.killService(ctx, at)
+	return driver.ProcessStatus{}, limited.Err()
 }
 
 // signalService sends a signal to a process and its process group. If the record of what runs is damaged, it sends the

@@ -141,6 +141,7 @@ type ReportInstancesInput struct {
 	Images          []string              `json:"images,omitempty"`
 	Volumes         []string              `json:"volumes,omitempty"` // nil: unchanged
 	Instances       []InstanceReportInput `json:"instances"`
+	Features        []string              `json:"features,omitempty"` // nil: unchanged
 }
 
 // Validate refuses invalid reports.
@@ -149,6 +150,7 @@ func (in *ReportInstancesInput) Validate() error {
 		CheckID("uid", string(in.UID)),
 		checkImages(in.Images),
 		checkVolumeNames("volumes", in.Volumes),
+		checkFeatures(in.Features),
 		checkReports(in.Instances),
 	)
 }

@@ -165,6 +165,14 @@ type ChangeEdge struct {
 	Node   *Change
 }
 
+// ObjectKind returns the kind of the changed object, or nil on SYNCED and PROGRESS.
+func (e *Event) ObjectKind() *ChangeKind {
+	if e.Kind == "" {
+		return nil
+	}
+	return &e.Kind
+}
+
 // ChangeConnection is a page of the change log.
 type ChangeConnection struct {
 	Edges    []*ChangeEdge

@@ -49,15 +49,24 @@ models:
     model: github.com/muster-cloud/muster.Code
   HealthChange:
     model: github.com/muster-cloud/muster.Event
+    fields:
+      kind: {fieldName: ObjectKind}
   NodeChange:
     model: github.com/muster-cloud/muster.Event
+    fields:
+      kind: {fieldName: ObjectKind}
   InstanceChange:
     model: github.com/muster-cloud/muster.Event
+    fields:
+      kind: {fieldName: ObjectKind}
   ServiceChange:
     model: github.com/muster-cloud/muster.Event
+    fields:
+      kind: {fieldName: ObjectKind}
   RegistrationChange:
     model: github.com/muster-cloud/muster.Event
     fields:
+      kind: {fieldName: ObjectKind}
       registration: {fieldName: Entry}
   Registration:
     model: github.com/muster-cloud/muster.Entry

@@ -227,7 +227,7 @@ func (f *InstanceFilter) Matches(i *Instance) bool {
 
 // LaunchInstanceInput has the settings of an instance to launch.
 type LaunchInstanceInput struct {
-	Type         InstanceType   `json:"type"`
+	Type         InstanceType   `json:"type,omitempty"` // optional with CPULimit and MemLimitMB
 	Name         string         `json:"name"`
 	Image        string         `json:"image"`
 	Command      []string       `json:"command"`
@@ -240,12 +240,14 @@ type LaunchInstanceInput struct {
 	Queue        bool           `json:"queue"`
 	QueueTimeout *time.Duration `json:"queueTimeout,omitempty"`
 	RequestID    string         `json:"requestId"`
+	CPULimit     int            `json:"cpuLimit,omitempty"`   // percent of one core; 0: that of Type
+	MemLimitMB   int            `json:"memLimitMb,omitempty"` // 0: that of Type
 }
 
 // Validate refuses invalid settings.
 func (in *LaunchInstanceInput) Validate() error {
-	if _, ok := in.Type.Info(); !ok {
-		return InvalidField("type", "%q is no instance type; use NANO, MICRO, SMALL, MEDIUM or LARGE", in.Type)
+	if err := in.validateSize(); err != nil {
+		return err
 	}
 	if in.Name != "" {
 		if err := CheckName("name", in.Name); err != nil {

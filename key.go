@@ -262,9 +262,9 @@ func (in *CreateJoinTokenInput) Validate() error {
 		return InvalidField("ttl", "%s is not between 1s and %s; use a duration such as 1h", *in.TTL, MaxTokenTTL)
 	case in.Uses != nil && (*in.Uses < 1 || *in.Uses > MaxTokenUses):
 		return InvalidField("uses", "%d is not between 1 and %d", *in.Uses, MaxTokenUses)
-	case in.Role != "" && in.Role != Compute && in.Role != ServiceRole:
+	case in.Role != "" && !slices.Contains(NodeRoles(), in.Role):
 		return InvalidField("role",
-			"%q is not a role of nodes; use COMPUTE or SERVICE, or omit it to leave it to the agent", in.Role)
+			"%q is not a role of nodes; use COMPUTE, SERVICE or STORAGE, or omit it to leave it to the agent", in.Role)
 	}
 	return CheckMap("labels", in.Labels)
 }

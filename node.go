@@ -44,7 +44,11 @@ type NodeRole string
 const (
 	Compute     NodeRole = "COMPUTE"
 	ServiceRole NodeRole = "SERVICE"
+	Storage     NodeRole = "STORAGE"
 )
+
+// NodeRoles lists every role of a node. Only Compute nodes run instances.
+func NodeRoles() []NodeRole { return []NodeRole{Compute, ServiceRole, Storage} }
 
 // Node is a machine with an agent.
 type Node struct {
@@ -79,6 +83,8 @@ type Node struct {
 	HostPaths       []string `gorm:"column:host_paths;serializer:json" json:"hostPaths"`
 	// DiskLimits reports whether the node can enforce disk limits of instances.
 	DiskLimits bool `gorm:"column:disk_limits" json:"diskLimits,omitempty"`
+	// Features lists the features of its agent, such as FeatureUploads, sorted.
+	Features []string `gorm:"column:features;serializer:json" json:"features,omitempty"`
 	// Conditions are problems that do not make the node UNHEALTHY, sorted by code and object.
 	Conditions []NodeCondition `gorm:"column:conditions;serializer:json" json:"conditions,omitempty"`
 	// DesiredRevision is the last revision at which its assignments other than instances changed.
@@ -110,6 +116,7 @@ func (n *Node) Clone() *Node {
 	c.Images = slices.Clone(n.Images)
 	c.Volumes, c.RemovingVolumes, c.HostPaths = slices.Clone(n.Volumes), slices.Clone(n.RemovingVolumes), slices.Clone(n.HostPaths)
 	c.Conditions = slices.Clone(n.Conditions)
+	c.Features = slices.Clone(n.Features)
 	c.AgentLabels, c.LabelEdits = n.AgentLabels.Clone(), n.LabelEdits.Clone()
 	return &c
 }
@@ -241,6 +248,7 @@ type RegisterNodeInput struct {
 	Epoch           string                `json:"epoch"`
 	AppliedRevision int64                 `json:"appliedRevision"`
 	Instances       []InstanceReportInput `json:"instances"`
+	Features        []string              `json:"features,omitempty"`
 }
 
 // Validate refuses invalid input, and converts the address to its canonical form.
@@ -264,8 +272,8 @@ func (in *RegisterNodeInput) Validate() error {
 		return InvalidField("memoryMb", "%d is not between 1 and %d", in.MemoryMB, MaxMemoryMB)
 	case in.Incarnation < 1:
 		return InvalidField("incarnation", "%d is less than 1, the value at the agent's first start", in.Incarnation)
-	case in.Role != Compute && in.Role != ServiceRole:
-		return InvalidField("role", "%q is not a role of nodes; use COMPUTE or SERVICE", in.Role)
+	case !slices.Contains(NodeRoles(), in.Role):
+		return InvalidField("role", "%q is not a role of nodes; use COMPUTE, SERVICE or STORAGE", in.Role)
 	}
 	return first(
 		CheckName("id", string(in.ID)),
@@ -277,6 +285,7 @@ func (in *RegisterNodeInput) Validate() error {
 		checkImages(in.Images),
 		checkVolumeNames("volumes", in.Volumes),
 		checkHostPaths("hostPaths", in.HostPaths),
+		checkFeatures(in.Features),
 		checkReports(in.Instances),
 	)
 }

@@ -70,6 +70,11 @@ type Service struct {
 	Revision int64 `gorm:"column:revision" json:"revision"`
 	// Process is the id of the service on its node, if that differs from ID, as for a service that was found on a node.
 	Process ServiceID `gorm:"column:process" json:"process,omitempty"`
+	// NeverPublished reports that the service has had no entry in the discovery feed so far, so it needs no drain. It
+	// is false if that is unknown, as for a service that was found on a node.
+	NeverPublished bool `gorm:"column:never_published" json:"neverPublished,omitempty"`
+	// FixedPort reports that the node port was requested by number. Other node ports rest after the service is removed.
+	FixedPort bool `gorm:"column:fixed_port" json:"fixedPort,omitempty"`
 	// Env can contain secrets. It is sent only to the node and is not in the change log.
 	Env Map `gorm:"column:env;serializer:json" json:"-"`
 }
@@ -134,6 +139,8 @@ type RestartPolicy struct {
 	Longest  time.Duration `json:"longest,omitempty"`  // the longest pause; 0: 1 min
 	Attempts int           `json:"attempts,omitempty"` // restarts within Window before the service is FAILED; 0: 5; negative: no limit
 	Window   time.Duration `json:"window,omitempty"`   // 0: 10 min
+	// OnCheck restarts a service whose check stays CRITICAL, with the same pauses and limits as after a failure.
+	OnCheck bool `json:"onCheck,omitempty"`
 }
 
 // WithDefaults returns the policy with all defaults set.
@@ -161,6 +168,8 @@ func (p *RestartPolicy) validate() error {
 	switch {
 	case d.When != RestartAlways && d.When != RestartOnFailure && d.When != RestartNever:
 		return InvalidField("restart.when", "%q is not supported; use ALWAYS, ON_FAILURE or NEVER", p.When)
+	case d.OnCheck && d.When == RestartNever:
+		return InvalidField("restart.onCheck", "it has no effect with the policy NEVER; use ALWAYS or ON_FAILURE")
 	case d.Backoff < 0 || d.Backoff > time.Hour:
 		return InvalidField("restart.backoff", "%s is not between 0s and 1h", d.Backoff)
 	case d.Longest < d.Backoff || d.Longest > 24*time.Hour:

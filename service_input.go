@@ -1,6 +1,7 @@
 package muster
 
 import (
+	"cmp"
 	"net/netip"
 	"net/url"
 	"path"
@@ -30,6 +31,11 @@ type DeployServiceInput struct {
 	NodeID       *string       `json:"nodeId,omitempty"`
 	NodeSelector Map           `json:"nodeSelector,omitempty"`
 	Queue        bool          `json:"queue,omitempty"`
+	CPULimit     int           `json:"cpuLimit,omitempty"`    // percent of one core; 0: that of Type
+	MemLimitMB   int           `json:"memLimitMb,omitempty"`  // 0: that of Type
+	DiskLimitMB  int           `json:"diskLimitMb,omitempty"` // 0: none
+	Volumes      []VolumeMount `json:"volumes,omitempty"`
+	Labels       Map           `json:"labels,omitempty"`
 
 	Name               string             `json:"name"`
 	DeployURL          string             `json:"deployUrl,omitempty"`
@@ -76,6 +82,9 @@ func (in *DeployServiceInput) Validate() error {
 		if err := in.Restart.validate(); err != nil {
 			return err
 		}
+		if in.Restart.OnCheck && len(in.Checks) == 0 {
+			return InvalidField("restart.onCheck", "the service has no health check; add one")
+		}
 	}
 	return first(
 		checkWords("command", in.Command),
@@ -87,29 +96,46 @@ func (in *DeployServiceInput) Validate() error {
 
 func (in *DeployServiceInput) validatePlace() error {
 	launches := in.Type != nil || in.Image != "" || in.NodeID != nil || len(in.NodeSelector) > 0 || in.Queue
+	sized := in.CPULimit != 0 || in.MemLimitMB != 0
 	switch {
-	case in.InstanceID == nil && in.Type == nil:
+	case in.InstanceID == nil && in.Type == nil && !sized:
 		return InvalidField("instanceId", "neither an instance nor a type is set; set instanceId, or type to launch a new instance")
 	case in.InstanceID != nil && launches:
 		return InvalidField("instanceId", "type, image, nodeId, nodeSelector and queue are for a new instance; omit them to deploy into %s", *in.InstanceID)
+	case in.InstanceID != nil && (sized || in.DiskLimitMB != 0 || len(in.Volumes) > 0 || len(in.Labels) > 0):
+		return InvalidField("instanceId", "limits of CPU, memory and disk, volumes and labels are for a new instance; "+
+			"omit them to deploy into %s", *in.InstanceID)
 	case in.InstanceID != nil:
 		return CheckID("instanceId", string(*in.InstanceID))
 	}
-	if _, ok := in.Type.Info(); !ok {
-		return InvalidField("type", "%q is no instance type; use NANO, MICRO, SMALL, MEDIUM or LARGE", *in.Type)
-	}
-	return CheckMap("nodeSelector", in.NodeSelector)
+	launch := in.Launch()
+	return first(
+		launch.validateSize(),
+		CheckMap("nodeSelector", in.NodeSelector),
+		CheckMap("labels", in.Labels),
+		CheckVolumeMounts("volumes", in.Volumes),
+		CheckDiskLimit("diskLimitMb", in.DiskLimitMB),
+	)
 }
 
 // Launch returns the settings of the new instance.
 func (in *DeployServiceInput) Launch() LaunchInstanceInput {
-	image := in.Image
-	if image == "" {
-		image = DefaultImage
+	launch := LaunchInstanceInput{
+		Name:         in.Name,
+		Image:        cmp.Or(in.Image, DefaultImage),
+		CPULimit:     in.CPULimit,
+		MemLimitMB:   in.MemLimitMB,
+		DiskLimitMB:  in.DiskLimitMB,
+		Volumes:      in.Volumes,
+		Labels:       in.Labels,
+		NodeID:       in.NodeID,
+		NodeSelector: in.NodeSelector,
+		Queue:        in.Queue,
 	}
-	return LaunchInstanceInput{
-		Type: *in.Type, Name: in.Name, Image: image, NodeID: in.NodeID, NodeSelector: in.NodeSelector, Queue: in.Queue,
+	if in.Type != nil {
+		launch.Type = *in.Type
 	}
+	return launch
 }
 
 func (in *DeployServiceInput) validateArtifact() error {
@@ -125,6 +151,8 @@ func (in *DeployServiceInput) validateArtifact() error {
 		return InvalidField("deployUrl", "%.80q is not a URL; use one such as https://example.org/app.tar.gz", in.DeployURL)
 	case u.User != nil:
 		return InvalidField("deployUrl", "it has a password in it, which everyone who can read services would see; use a URL without one")
+	case u.Scheme == UploadScheme:
+		return checkUpload(in.DeployURL, in.SHA256)
 	case u.Scheme == "file" && u.Host == "" && path.IsAbs(u.Path):
 	case (u.Scheme == "http" || u.Scheme == "https") && u.Host != "":
 	default:

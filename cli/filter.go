@@ -200,7 +200,7 @@ func liveNodeStatuses() []muster.NodeStatus {
 	return []muster.NodeStatus{muster.Healthy, muster.Unhealthy}
 }
 
-func nodeRoles() []muster.NodeRole { return []muster.NodeRole{muster.Compute, muster.ServiceRole} }
+func nodeRoles() []muster.NodeRole { return muster.NodeRoles() }
 
 func instanceNarrowing() *narrowing[muster.InstanceFilter] {
 	type filter = muster.InstanceFilter

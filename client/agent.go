@@ -19,7 +19,12 @@ type Registration = operations.Registration
 
 // RegisterNode registers a node with its complete inventory.
 func (c *Client) RegisterNode(ctx context.Context, input muster.RegisterNodeInput) (*Registration, error) {
+	c.advertising(input.Features)
 	registration, err := c.registerNode(ctx, input)
+	if input.Features != nil && lacksField(err) {
+		input.Features = nil
+		registration, err = c.registerNode(ctx, input)
+	}
 	if lacksField(err) {
 		input.Instances = withoutNewFields(input.Instances)
 		return c.registerNode(ctx, input)
@@ -46,6 +51,14 @@ func (c *Client) Heartbeat(ctx context.Context, input muster.HeartbeatInput) (*m
 		return c.heartbeat(ctx, input)
 	}
 	return beat, err
+}
+
+// advertising prepares for sending features. A server that was just upgraded accepts them and can assign work that
+// needs them at once, so assignments must no longer be read without the fields that its predecessor lacked.
+func (c *Client) advertising(features []string) {
+	if len(features) > 0 {
+		c.documents.restore(operations.ReadAssignments_Operation)
+	}
 }
 
 // lacksField reports whether an older server refused an input because of an unknown field.
@@ -123,7 +136,12 @@ func (c *Client) ReportInstances(ctx context.Context, input muster.ReportInstanc
 	if input.Instances == nil {
 		input.Instances = []muster.InstanceReportInput{} // the schema does not accept null
 	}
+	c.advertising(input.Features)
 	remove, err = c.reportInstances(ctx, input)
+	if input.Features != nil && lacksField(err) {
+		input.Features = nil
+		remove, err = c.reportInstances(ctx, input)
+	}
 	if lacksField(err) {
 		input.Instances = withoutNewFields(input.Instances)
 		return c.reportInstances(ctx, input)

@@ -42,6 +42,13 @@ func (d *documents) adapted(whole string) string {
 	return whole
 }
 
+// restore discards the reduction of a document, so that the full one is tried next.
+func (d *documents) restore(whole string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.reduced, whole)
+}
+
 // reduce removes the fields that the server reported as unknown. It returns whether the operation can be sent again.
 func (d *documents) reduce(whole, sent string, answer gqlerror.List) bool {
 	text, ok := withoutUnknown(sent, answer)

@@ -136,11 +136,11 @@ func (r *Registry) launch(v View, in *muster.LaunchInstanceInput, service *muste
 }
 
 func (r *Registry) newInstance(v View, in *muster.LaunchInstanceInput) *muster.Instance {
-	info, _ := in.Type.Info() // validated
+	size := in.Size()
 	now := state.Stamp(r.opts.Now())
 	i := &muster.Instance{
 		ID: muster.InstanceIDOf(v.Meta().Sequences[muster.InstanceSequence] + 1), Name: in.Name,
-		Type: in.Type, CPULimit: info.CPULimit, MemLimitMB: info.MemLimitMB, BaseImage: in.Image,
+		Type: size.Type, CPULimit: size.CPULimit, MemLimitMB: size.MemLimitMB, BaseImage: in.Image,
 		Command: slices.Clone(in.Command), EnvNames: muster.EnvNamesOf(in.Env), Env: orEmpty(in.Env),
 		Labels: orEmpty(in.Labels), NodeSelector: orEmpty(in.NodeSelector),
 		Volumes: append([]muster.VolumeMount{}, in.Volumes...), DiskLimitMB: in.DiskLimitMB,

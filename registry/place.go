@@ -36,10 +36,17 @@ func ask(i *muster.Instance) scheduler.Ask {
 }
 
 // need returns what an instance requires of its node. services are new services that are not in the view yet, whose
-// node ports must be free.
+// node ports must be free and whose features the agent must have.
 func need(v View, i *muster.Instance, services ...*muster.Service) scheduler.Ask {
 	a := ask(i)
-	a.Refuse = v.PortTaken(append(services, v.ServicesOf(i.ID)...))
+	services = append(services, v.ServicesOf(i.ID)...)
+	features, portTaken := featuresOf(i, services...), v.PortTaken(services)
+	a.Refuse = func(n *muster.Node) string {
+		if reason := lacking(n, features); reason != "" || portTaken == nil {
+			return reason
+		}
+		return portTaken(n)
+	}
 	a.Digest, a.Mounts.Homes = digestOf(v, i.BaseImage), homes(v, i)
 	return a
 }
@@ -126,7 +133,8 @@ func (r *Registry) placePending(b *state.Batch) {
 	waiting := slices.Collect(b.View.InstancesIn(muster.Pending))
 	full := map[string]bool{}
 	for _, i := range waiting {
-		need := fmt.Sprint(ask(i), b.View.PortsOf(i.ID)) // fmt prints maps in sorted order
+		features := featuresOf(i, b.View.ServicesOf(i.ID)...)
+		need := fmt.Sprint(ask(i), b.View.PortsOf(i.ID), features) // fmt prints maps in sorted order
 		if full[need] {
 			continue
 		}

@@ -180,6 +180,7 @@ func (r *Registry) registered(v View, before *muster.Node, in *muster.RegisterNo
 	n.Labels = n.AgentLabels.Edited(n.LabelEdits)
 	n, _ = reportedVolumes(n, in.Volumes)
 	n.HostPaths, n.DiskLimits = sorted(in.HostPaths), in.DiskLimits
+	n.Features = slices.Compact(slices.Sorted(slices.Values(in.Features)))
 	n.Images, n.Version, n.BootID, n.Incarnation = sorted(in.Images), in.Version, in.BootID, in.Incarnation
 	n.Status, n.StatusReason, n.Forgotten = muster.Healthy, "", false
 	return n, reason, nil
@@ -206,7 +207,7 @@ func sameNode(a, b *muster.Node) bool {
 		a.CPUCount == b.CPUCount && a.MemoryMB == b.MemoryMB && maps.Equal(a.AgentLabels, b.AgentLabels) &&
 		slices.Equal(a.Images, b.Images) && slices.Equal(a.Volumes, b.Volumes) &&
 		slices.Equal(a.HostPaths, b.HostPaths) && a.DiskLimits == b.DiskLimits &&
-		a.Version == b.Version && a.BootID == b.BootID &&
+		a.Version == b.Version && a.BootID == b.BootID && slices.Equal(a.Features, b.Features) &&
 		a.Incarnation == b.Incarnation && a.Status == b.Status && a.BirthHash == b.BirthHash
 }
 

@@ -44,12 +44,16 @@ func (r *Registry) ReportInstances(ctx context.Context, in muster.ReportInstance
 	return remove, revision, nil
 }
 
-// reportedNode updates the images and volumes of a node from a report and returns the updated node.
+// reportedNode updates the images, features and volumes of a node from a report and returns the updated node.
 func reportedNode(w *Writes, n *muster.Node, in *muster.ReportInstancesInput) *muster.Node {
 	reason := ""
 	if images := sorted(in.Images); in.Images != nil && !slices.Equal(images, n.Images) {
 		n = n.Clone()
 		n.Images, reason = images, "its images changed"
+	}
+	if features := sorted(in.Features); in.Features != nil && !slices.Equal(features, n.Features) {
+		n = n.Clone()
+		n.Features, reason = features, "its features changed"
 	}
 	if in.Volumes != nil {
 		if after, news := reportedVolumes(n, in.Volumes); news {
@@ -127,7 +131,7 @@ func (r *Registry) ignore(n *muster.Node, m *muster.InstanceReportInput, why str
 func (r *Registry) foundOn(n *muster.Node, m *muster.InstanceReportInput, id muster.InstanceID) *muster.Instance {
 	return &muster.Instance{
 		ID: id, Name: reportedName(m), NodeUID: n.UID, Machine: m.Machine,
-		Type: typeOf(m), CPULimit: m.CPULimit, MemLimitMB: m.MemLimitMB,
+		Type: muster.TypeFor(m.CPULimit, m.MemLimitMB), CPULimit: m.CPULimit, MemLimitMB: m.MemLimitMB,
 		BaseImage: m.BaseImage, ImageDigest: m.ImageDigest,
 		Command: []string{}, EnvNames: []string{}, Labels: muster.Map{}, NodeSelector: muster.Map{},
 		Volumes: append([]muster.VolumeMount{}, m.Volumes...), DiskLimitMB: m.DiskLimitMB, Env: muster.Map{},
@@ -136,17 +140,6 @@ func (r *Registry) foundOn(n *muster.Node, m *muster.InstanceReportInput, id mus
 		Desired:      muster.WantRunning, Generation: m.Generation, Addr: m.Addr, PID: m.PID,
 		Reserved: m.Status != muster.Stopped && m.Status != muster.Failed, CreatedAt: state.Stamp(r.opts.Now()),
 	}
-}
-
-// typeOf returns the smallest type that the limits of a found machine fit into.
-func typeOf(m *muster.InstanceReportInput) muster.InstanceType {
-	types := muster.InstanceTypes()
-	for _, t := range types {
-		if m.CPULimit <= t.CPULimit && m.MemLimitMB <= t.MemLimitMB {
-			return t.Type
-		}
-	}
-	return types[len(types)-1].Type
 }
 
 // observe updates an instance from the report about its present generation.

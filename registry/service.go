@@ -36,11 +36,11 @@ func (r *Registry) DeployService(ctx context.Context, in muster.DeployServiceInp
 		if err := launch.Validate(); err != nil {
 			return nil, err
 		}
+		s.OwnsInstance = true
 		i, err := r.launch(v, &launch, s)
 		if err != nil {
 			return nil, err
 		}
-		s.OwnsInstance = true
 		if i.Status == muster.Pending {
 			w.Instance(i, i.StatusReason)
 		} else {
@@ -156,6 +156,9 @@ func hosting(v View, id muster.InstanceID, s *muster.Service) (*muster.Instance,
 			"node %s of instance %s is %s: deploy into an instance of another node, or wait until it is back",
 			n.ID, i.ID, n.Status)
 	}
+	if err := checkFeatures(v, i, s); err != nil {
+		return nil, err
+	}
 	services := v.ServicesOf(id)
 	live := 0
 	for _, other := range services {
@@ -187,33 +190,12 @@ func (r *Registry) put(v View, w *Writes, s *muster.Service, i *muster.Instance)
 	} else {
 		s.StatusReason = "its instance is " + string(i.Status)
 	}
+	s.NeverPublished, s.FixedPort = true, s.Publish != nil && s.Publish.Port != 0
 	if err := r.givePort(v, s, i); err != nil {
 		return err
 	}
 	w.AssignService(s, "deployed")
 	return nil
-}
-
-// givePort assigns the requested node port to a service, or a free one when it requests any.
-func (r *Registry) givePort(v View, s *muster.Service, i *muster.Instance) error {
-	if s.Publish == nil || i.NodeUID == "" {
-		return nil
-	}
-	p := *s.Publish
-	if p.Port == 0 {
-		if p.Port = v.FreePort(i.NodeUID, p.Protocol, r.ports()); p.Port == 0 {
-			return muster.Errorf(muster.NoCapacity, "%s", state.NoPort(r.ports()))
-		}
-	} else if other := v.PortHolder(i.NodeUID, p); other != nil && other.ID != s.ID {
-		return &muster.Error{Code: muster.Conflict, Field: "publish.port", Message: "the service " + string(other.ID) +
-			" already uses this port of the node: choose another port, or omit it to get a free one"}
-	}
-	s.Publish = &p
-	return nil
-}
-
-func (r *Registry) ports() state.PortRange {
-	return state.PortRange{From: r.opts.PublishFrom, To: r.opts.PublishTo}
 }
 
 // StartService starts a service that has ended or was stopped. It changes nothing if the service runs.

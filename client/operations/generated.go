@@ -1146,7 +1146,7 @@ type Instance struct {
 	Name string `json:"name"`
 	// The node of the instance; null while it is PENDING and after its node was pruned or removed.
 	Node *NodeRef `json:"node"`
-	// The size of the instance.
+	// The smallest type that holds `cpuLimit` and `memLimitMb`, or LARGE if none does.
 	Type muster.InstanceType `json:"type"`
 	// The CPU limit in percent of one core.
 	CPULimit int `json:"cpuLimit"`
@@ -1894,6 +1894,8 @@ type Node struct {
 	HostPaths []string `json:"hostPaths"`
 	// Whether the node can enforce disk limits of instances.
 	DiskLimits bool `json:"diskLimits"`
+	// The features of its agent, such as `uploads`. A service that needs a feature is placed only on nodes that have it.
+	Features []string `json:"features"`
 	// Problems that do not make the node UNHEALTHY: its agent sends heartbeats, but something on the machine needs
 	// attention.
 	Conditions []muster.NodeCondition `json:"conditions"`
@@ -1979,6 +1981,9 @@ func (v *Node) GetHostPaths() []string { return v.HostPaths }
 
 // GetDiskLimits returns Node.DiskLimits, and is useful for accessing the field via an interface.
 func (v *Node) GetDiskLimits() bool { return v.DiskLimits }
+
+// GetFeatures returns Node.Features, and is useful for accessing the field via an interface.
+func (v *Node) GetFeatures() []string { return v.Features }
 
 // GetConditions returns Node.Conditions, and is useful for accessing the field via an interface.
 func (v *Node) GetConditions() []muster.NodeCondition { return v.Conditions }
@@ -5790,6 +5795,7 @@ fragment Node on Node {
 	}
 	hostPaths
 	diskLimits
+	features
 	conditions {
 		node
 		code
@@ -6058,6 +6064,7 @@ fragment Service on Service {
 		longest
 		attempts
 		window
+		onCheck
 	}
 	registerWhenStable {
 		cluster
@@ -6227,6 +6234,7 @@ fragment Node on Node {
 	}
 	hostPaths
 	diskLimits
+	features
 	conditions {
 		node
 		code
@@ -6329,6 +6337,7 @@ fragment Node on Node {
 	}
 	hostPaths
 	diskLimits
+	features
 	conditions {
 		node
 		code
@@ -6790,6 +6799,7 @@ fragment Node on Node {
 	}
 	hostPaths
 	diskLimits
+	features
 	conditions {
 		node
 		code
@@ -7694,6 +7704,7 @@ fragment Node on Node {
 	}
 	hostPaths
 	diskLimits
+	features
 	conditions {
 		node
 		code
@@ -7877,6 +7888,7 @@ fragment Service on Service {
 		longest
 		attempts
 		window
+		onCheck
 	}
 	registerWhenStable {
 		cluster
@@ -8132,6 +8144,7 @@ fragment Node on Node {
 	}
 	hostPaths
 	diskLimits
+	features
 	conditions {
 		node
 		code
@@ -8263,6 +8276,7 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 					longest
 					attempts
 					window
+					onCheck
 				}
 				drain
 				missingEnv
@@ -8769,6 +8783,7 @@ fragment Service on Service {
 		longest
 		attempts
 		window
+		onCheck
 	}
 	registerWhenStable {
 		cluster
@@ -8973,6 +8988,7 @@ fragment Node on Node {
 	}
 	hostPaths
 	diskLimits
+	features
 	conditions {
 		node
 		code
@@ -9096,6 +9112,7 @@ fragment Service on Service {
 		longest
 		attempts
 		window
+		onCheck
 	}
 	registerWhenStable {
 		cluster
@@ -9315,6 +9332,7 @@ fragment Service on Service {
 		longest
 		attempts
 		window
+		onCheck
 	}
 	registerWhenStable {
 		cluster
@@ -9572,6 +9590,7 @@ fragment Service on Service {
 		longest
 		attempts
 		window
+		onCheck
 	}
 	registerWhenStable {
 		cluster
@@ -9911,6 +9930,7 @@ fragment Service on Service {
 		longest
 		attempts
 		window
+		onCheck
 	}
 	registerWhenStable {
 		cluster
@@ -10199,6 +10219,7 @@ fragment Service on Service {
 		longest
 		attempts
 		window
+		onCheck
 	}
 	registerWhenStable {
 		cluster
@@ -10421,6 +10442,7 @@ fragment Service on Service {
 		longest
 		attempts
 		window
+		onCheck
 	}
 	registerWhenStable {
 		cluster
@@ -10622,6 +10644,7 @@ fragment Node on Node {
 	}
 	hostPaths
 	diskLimits
+	features
 	conditions {
 		node
 		code
@@ -10781,6 +10804,7 @@ fragment Node on Node {
 	}
 	hostPaths
 	diskLimits
+	features
 	conditions {
 		node
 		code
@@ -10902,6 +10926,7 @@ fragment Service on Service {
 		longest
 		attempts
 		window
+		onCheck
 	}
 	registerWhenStable {
 		cluster
@@ -11178,6 +11203,7 @@ fragment Node on Node {
 	}
 	hostPaths
 	diskLimits
+	features
 	conditions {
 		node
 		code
@@ -11422,6 +11448,7 @@ fragment Service on Service {
 		longest
 		attempts
 		window
+		onCheck
 	}
 	registerWhenStable {
 		cluster

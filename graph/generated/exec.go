@@ -345,10 +345,10 @@ type ComplexityRoot struct {
 		Condition      func(childComplexity int) int
 		Cursor         func(childComplexity int) int
 		Instance       func(childComplexity int) int
-		Kind           func(childComplexity int) int
 		Left           func(childComplexity int) int
 		Node           func(childComplexity int) int
 		ObjectID       func(childComplexity int) int
+		ObjectKind     func(childComplexity int) int
 		PreviousStatus func(childComplexity int) int
 		Reason         func(childComplexity int) int
 		Revision       func(childComplexity int) int
@@ -432,8 +432,8 @@ type ComplexityRoot struct {
 		At             func(childComplexity int) int
 		Cursor         func(childComplexity int) int
 		Instance       func(childComplexity int) int
-		Kind           func(childComplexity int) int
 		Left           func(childComplexity int) int
+		ObjectKind     func(childComplexity int) int
 		PreviousStatus func(childComplexity int) int
 		Reason         func(childComplexity int) int
 		Revision       func(childComplexity int) int
@@ -569,6 +569,7 @@ type ComplexityRoot struct {
 		DesiredRevision  func(childComplexity int) int
 		DiskLimits       func(childComplexity int) int
 		Drain            func(childComplexity int) int
+		Features         func(childComplexity int) int
 		Free             func(childComplexity int) int
 		HostPaths        func(childComplexity int) int
 		Hostname         func(childComplexity int) int
@@ -602,9 +603,9 @@ type ComplexityRoot struct {
 		ActorKey       func(childComplexity int) int
 		At             func(childComplexity int) int
 		Cursor         func(childComplexity int) int
-		Kind           func(childComplexity int) int
 		Left           func(childComplexity int) int
 		Node           func(childComplexity int) int
+		ObjectKind     func(childComplexity int) int
 		PreviousStatus func(childComplexity int) int
 		Reason         func(childComplexity int) int
 		Revision       func(childComplexity int) int
@@ -743,8 +744,8 @@ type ComplexityRoot struct {
 		At             func(childComplexity int) int
 		Cursor         func(childComplexity int) int
 		Entry          func(childComplexity int) int
-		Kind           func(childComplexity int) int
 		Left           func(childComplexity int) int
+		ObjectKind     func(childComplexity int) int
 		PreviousStatus func(childComplexity int) int
 		Reason         func(childComplexity int) int
 		Revision       func(childComplexity int) int
@@ -819,6 +820,7 @@ type ComplexityRoot struct {
 		Attempts func(childComplexity int) int
 		Backoff  func(childComplexity int) int
 		Longest  func(childComplexity int) int
+		OnCheck  func(childComplexity int) int
 		When     func(childComplexity int) int
 		Window   func(childComplexity int) int
 	}
@@ -936,8 +938,8 @@ type ComplexityRoot struct {
 		ActorKey       func(childComplexity int) int
 		At             func(childComplexity int) int
 		Cursor         func(childComplexity int) int
-		Kind           func(childComplexity int) int
 		Left           func(childComplexity int) int
+		ObjectKind     func(childComplexity int) int
 		PreviousStatus func(childComplexity int) int
 		Reason         func(childComplexity int) int
 		Revision       func(childComplexity int) int
@@ -2376,12 +2378,6 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.HealthChange.Instance(childComplexity), true
-	case "HealthChange.kind":
-		if e.ComplexityRoot.HealthChange.Kind == nil {
-			break
-		}
-
-		return e.ComplexityRoot.HealthChange.Kind(childComplexity), true
 	case "HealthChange.left":
 		if e.ComplexityRoot.HealthChange.Left == nil {
 			break
@@ -2400,6 +2396,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.HealthChange.ObjectID(childComplexity), true
+	case "HealthChange.kind":
+		if e.ComplexityRoot.HealthChange.ObjectKind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HealthChange.ObjectKind(childComplexity), true
 	case "HealthChange.previousStatus":
 		if e.ComplexityRoot.HealthChange.PreviousStatus == nil {
 			break
@@ -2806,18 +2808,18 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.InstanceChange.Instance(childComplexity), true
-	case "InstanceChange.kind":
-		if e.ComplexityRoot.InstanceChange.Kind == nil {
-			break
-		}
-
-		return e.ComplexityRoot.InstanceChange.Kind(childComplexity), true
 	case "InstanceChange.left":
 		if e.ComplexityRoot.InstanceChange.Left == nil {
 			break
 		}
 
 		return e.ComplexityRoot.InstanceChange.Left(childComplexity), true
+	case "InstanceChange.kind":
+		if e.ComplexityRoot.InstanceChange.ObjectKind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.InstanceChange.ObjectKind(childComplexity), true
 	case "InstanceChange.previousStatus":
 		if e.ComplexityRoot.InstanceChange.PreviousStatus == nil {
 			break
@@ -3607,6 +3609,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Node.Drain(childComplexity), true
+	case "Node.features":
+		if e.ComplexityRoot.Node.Features == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Node.Features(childComplexity), true
 	case "Node.free":
 		if e.ComplexityRoot.Node.Free == nil {
 			break
@@ -3793,12 +3801,6 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.NodeChange.Cursor(childComplexity), true
-	case "NodeChange.kind":
-		if e.ComplexityRoot.NodeChange.Kind == nil {
-			break
-		}
-
-		return e.ComplexityRoot.NodeChange.Kind(childComplexity), true
 	case "NodeChange.left":
 		if e.ComplexityRoot.NodeChange.Left == nil {
 			break
@@ -3811,6 +3813,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.NodeChange.Node(childComplexity), true
+	case "NodeChange.kind":
+		if e.ComplexityRoot.NodeChange.ObjectKind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.NodeChange.ObjectKind(childComplexity), true
 	case "NodeChange.previousStatus":
 		if e.ComplexityRoot.NodeChange.PreviousStatus == nil {
 			break
@@ -4465,18 +4473,18 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.RegistrationChange.Entry(childComplexity), true
-	case "RegistrationChange.kind":
-		if e.ComplexityRoot.RegistrationChange.Kind == nil {
-			break
-		}
-
-		return e.ComplexityRoot.RegistrationChange.Kind(childComplexity), true
 	case "RegistrationChange.left":
 		if e.ComplexityRoot.RegistrationChange.Left == nil {
 			break
 		}
 
 		return e.ComplexityRoot.RegistrationChange.Left(childComplexity), true
+	case "RegistrationChange.kind":
+		if e.ComplexityRoot.RegistrationChange.ObjectKind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RegistrationChange.ObjectKind(childComplexity), true
 	case "RegistrationChange.previousStatus":
 		if e.ComplexityRoot.RegistrationChange.PreviousStatus == nil {
 			break
@@ -4717,6 +4725,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.RestartPolicy.Longest(childComplexity), true
+	case "RestartPolicy.onCheck":
+		if e.ComplexityRoot.RestartPolicy.OnCheck == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RestartPolicy.OnCheck(childComplexity), true
 	case "RestartPolicy.when":
 		if e.ComplexityRoot.RestartPolicy.When == nil {
 			break
@@ -5271,18 +5285,18 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ServiceChange.Cursor(childComplexity), true
-	case "ServiceChange.kind":
-		if e.ComplexityRoot.ServiceChange.Kind == nil {
-			break
-		}
-
-		return e.ComplexityRoot.ServiceChange.Kind(childComplexity), true
 	case "ServiceChange.left":
 		if e.ComplexityRoot.ServiceChange.Left == nil {
 			break
 		}
 
 		return e.ComplexityRoot.ServiceChange.Left(childComplexity), true
+	case "ServiceChange.kind":
+		if e.ComplexityRoot.ServiceChange.ObjectKind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ServiceChange.ObjectKind(childComplexity), true
 	case "ServiceChange.previousStatus":
 		if e.ComplexityRoot.ServiceChange.PreviousStatus == nil {
 			break
@@ -5847,6 +5861,9 @@ GraphQL API of muster, the registry of a small cloud.
 
 A node is a machine with an agent, an instance is a systemd-nspawn container on a node, a service is an application in
 an instance. Each change of them has a revision in the change log, which subscriptions follow.
+
+An argument or input field that takes the id of an instance, a service or an access key also takes its name. An id wins
+over a name. A name that several objects have is refused with CONFLICT, which lists them.
 """
 schema {
   query: Query
@@ -5863,7 +5880,10 @@ directive @auth(
 "A point in time as RFC 3339 text in UTC, with up to nanoseconds, such as ` + "`" + `2026-01-02T15:04:05Z` + "`" + `."
 scalar Time
 
-"A span of time in Go's format, such as ` + "`" + `10s` + "`" + ` or ` + "`" + `1h30m` + "`" + `."
+"""
+A span of time as text. Results have Go's format, such as ` + "`" + `10s` + "`" + ` or ` + "`" + `1h30m0s` + "`" + `. Inputs also take days and weeks, such as
+` + "`" + `1d12h` + "`" + ` or ` + "`" + `2w` + "`" + `, and seconds without a unit.
+"""
 scalar Duration
 
 "An opaque position in the change log. Pass it back unchanged to continue from there."
@@ -5968,7 +5988,7 @@ type Query {
   ): NodeConnection @auth(requires: VIEWER)
   "Returns an instance, or null if it does not exist."
   instance(
-    "The id of the instance, such as ` + "`" + `i-1` + "`" + `."
+    "The id or name of the instance, such as ` + "`" + `i-1` + "`" + `."
     id: ID!
   ): Instance @auth(requires: VIEWER)
   "Lists instances, sorted by the number in their id."
@@ -5998,7 +6018,7 @@ type Query {
   ): ImageConnection @auth(requires: VIEWER)
   "Returns a service, or null if it does not exist."
   service(
-    "The id of the service, such as ` + "`" + `svc-1` + "`" + `."
+    "The id or name of the service, such as ` + "`" + `svc-1` + "`" + `."
     id: ID!
   ): Service @auth(requires: VIEWER)
   """
@@ -6395,7 +6415,7 @@ type Subscription {
   disconnected: resume later with ` + "`" + `after` + "`" + `.
   """
   instanceLogs(
-    "The id of the instance."
+    "The id or name of the instance."
     id: ID!
     "Resume after this position: the ` + "`" + `place` + "`" + ` of the last piece that was received."
     after: String
@@ -6412,7 +6432,7 @@ type Subscription {
   its node is disconnected: resume later with ` + "`" + `after` + "`" + `.
   """
   serviceLogs(
-    "The id of the service."
+    "The id or name of the service."
     id: ID!
     "Resume after this position: the ` + "`" + `place` + "`" + ` of the last piece that was received."
     after: String
@@ -6438,6 +6458,8 @@ enum NodeRole {
   COMPUTE
   "Runs no instances, such as a gateway or a database host."
   SERVICE
+  "A machine of an object store. Runs no instances."
+  STORAGE
 }
 
 "The status of a node, as the server observed it."
@@ -6511,6 +6533,8 @@ type Node {
   hostPaths: [String!]!
   "Whether the node can enforce disk limits of instances."
   diskLimits: Boolean!
+  "The features of its agent, such as ` + "`" + `uploads` + "`" + `. A service that needs a feature is placed only on nodes that have it."
+  features: [String!]!
   """
   Problems that do not make the node UNHEALTHY: its agent sends heartbeats, but something on the machine needs
   attention.
@@ -6710,7 +6734,7 @@ type Instance {
   name: String!
   "The node of the instance; null while it is PENDING and after its node was pruned or removed."
   node: Node
-  "The size of the instance."
+  "The smallest type that holds ` + "`" + `cpuLimit` + "`" + ` and ` + "`" + `memLimitMb` + "`" + `, or LARGE if none does."
   type: InstanceType!
   "The CPU limit in percent of one core."
   cpuLimit: Int!
@@ -7375,6 +7399,8 @@ type RestartPolicy {
   attempts: Int!
   "The period in which restarts are counted. After running this long, a service starts with the first pause again."
   window: Duration!
+  "Whether a health check that stays CRITICAL restarts the service, with the same pauses and limits as a failure."
+  onCheck: Boolean!
 }
 
 "Determines whether and when a service that ended by itself is started again."
@@ -7389,6 +7415,11 @@ input RestartPolicyInput {
   attempts: Int = 5
   "The period in which restarts are counted, from 1s to 168h."
   window: Duration = "10m"
+  """
+  Whether a health check that stays CRITICAL restarts the service, with the same pauses and limits as a failure.
+  Requires a check, and a policy other than NEVER.
+  """
+  onCheck: Boolean = false
 }
 
 "An entry that a service has in the discovery feed while it is stable."
@@ -7478,10 +7509,20 @@ type ServiceEdge {
 
 "The settings of a service to deploy."
 input DeployServiceInput {
-  "The instance to deploy into. Absent: ` + "`" + `type` + "`" + ` is required and a new instance is launched."
+  "The id or name of the instance to deploy into. Absent: a new instance is launched, and removed with the service."
   instanceId: ID
-  "The size of a new instance for the service. It is removed with the service."
+  "The size of the new instance. Required for it unless both ` + "`" + `cpuLimit` + "`" + ` and ` + "`" + `memLimitMb` + "`" + ` are set."
   type: InstanceType
+  "The CPU limit of the new instance in percent of one core, at least 5; 0 (the default) for that of ` + "`" + `type` + "`" + `."
+  cpuLimit: Int = 0
+  "The memory limit of the new instance in MiB, at least 32; 0 (the default) for that of ` + "`" + `type` + "`" + `."
+  memLimitMb: Int = 0
+  "The limit of the new instance's own disk without volumes, in MiB, at least 32; 0 (the default) for no limit."
+  diskLimitMb: Int = 0
+  "The volumes and host directories to mount into the new instance, at most 16. Volumes outlive the service."
+  volumes: [VolumeMountInput!]
+  "The labels of the new instance."
+  labels: Map
   "The image of the new instance; ` + "`" + `minimal` + "`" + ` by default."
   image: String = ""
   "The node for the new instance: its id or uid."
@@ -7497,7 +7538,7 @@ input DeployServiceInput {
   name: String!
   """
   The ` + "`" + `http` + "`" + `, ` + "`" + `https` + "`" + ` or ` + "`" + `file` + "`" + ` URL of the service's files: a tar archive, optionally compressed with gzip or zstd, or
-  one executable.
+  one executable. ` + "`" + `upload://SHA256/NAME` + "`" + `, as ` + "`" + `PUT /uploads/NAME` + "`" + ` returns it, names a file on the server.
   """
   deployUrl: String = ""
   "The expected SHA-256 checksum of the download, as 64 hex digits. Absent: the checksum of the first download."
@@ -7591,7 +7632,7 @@ type RegisterServicePayload {
 
 "The service to start."
 input StartServiceInput {
-  "The id of the service."
+  "The id or name of the service."
   id: ID!
 }
 
@@ -7605,7 +7646,7 @@ type StartServicePayload {
 
 "The service to stop."
 input StopServiceInput {
-  "The id of the service."
+  "The id or name of the service."
   id: ID!
 }
 
@@ -7619,7 +7660,7 @@ type StopServicePayload {
 
 "The service to restart."
 input RestartServiceInput {
-  "The id of the service."
+  "The id or name of the service."
   id: ID!
 }
 
@@ -7633,7 +7674,7 @@ type RestartServicePayload {
 
 "The service to remove."
 input RemoveServiceInput {
-  "The id of the service."
+  "The id or name of the service."
   id: ID!
 }
 
@@ -7647,7 +7688,7 @@ type RemoveServicePayload {
 
 "The result of a TTL check."
 input ReportCheckInput {
-  "The id of the service."
+  "The id or name of the service."
   serviceId: ID!
   "The name of the check."
   check: String!
@@ -8197,6 +8238,8 @@ input RegisterNodeInput {
   hostPaths: [String!]
   "Whether the node can enforce disk limits of instances."
   diskLimits: Boolean = false
+  "The features of the agent, at most 256. Absent: none."
+  features: [String!]
   "The ` + "`" + `epoch` + "`" + ` of the assignments that the agent last applied."
   epoch: String = ""
   "The ` + "`" + `desiredRevision` + "`" + ` of the assignments that the agent last applied."
@@ -8309,6 +8352,8 @@ input ReportInstancesInput {
   images: [String!]
   "The names of the volumes on the node, at most 1,024. Absent: unchanged."
   volumes: [String!]
+  "The features of the agent, for a server that was upgraded after the node registered. Absent: unchanged."
+  features: [String!]
   "All instances on the node, at most 1,024."
   instances: [InstanceReportInput!]!
 }
@@ -8697,7 +8742,7 @@ type LabelNodePayload {
 
 "The labels of an instance to set and remove."
 input LabelInstanceInput {
-  "The id of the instance."
+  "The id or name of the instance."
   id: ID!
   "The labels to set."
   set: Map
@@ -8760,8 +8805,12 @@ type ReleaseBrakePayload {
 
 "The settings of an instance to launch."
 input LaunchInstanceInput {
-  "The size of the instance."
-  type: InstanceType!
+  "The size of the instance. Required unless both ` + "`" + `cpuLimit` + "`" + ` and ` + "`" + `memLimitMb` + "`" + ` are set."
+  type: InstanceType
+  "The CPU limit in percent of one core, at least 5; 0 (the default) for that of ` + "`" + `type` + "`" + `."
+  cpuLimit: Int = 0
+  "The memory limit in MiB, at least 32; 0 (the default) for that of ` + "`" + `type` + "`" + `."
+  memLimitMb: Int = 0
   "The name of the instance: 1 to 63 letters, digits, dots, hyphens and underscores. Its id by default."
   name: String = ""
   """
@@ -8810,7 +8859,7 @@ type LaunchInstancePayload {
 
 "The instance to start."
 input StartInstanceInput {
-  "The id of the instance."
+  "The id or name of the instance."
   id: ID!
 }
 
@@ -8824,7 +8873,7 @@ type StartInstancePayload {
 
 "The instance to stop."
 input StopInstanceInput {
-  "The id of the instance."
+  "The id or name of the instance."
   id: ID!
 }
 
@@ -8838,7 +8887,7 @@ type StopInstancePayload {
 
 "The instance to restart."
 input RestartInstanceInput {
-  "The id of the instance."
+  "The id or name of the instance."
   id: ID!
 }
 
@@ -8868,7 +8917,7 @@ type RemoveImagePayload {
 
 "The instance to adopt."
 input AdoptInstanceInput {
-  "The id of the instance."
+  "The id or name of the instance."
   id: ID!
 }
 
@@ -8882,7 +8931,7 @@ type AdoptInstancePayload {
 
 "The instance to terminate."
 input TerminateInstanceInput {
-  "The id of the instance."
+  "The id or name of the instance."
   id: ID!
 }
 
@@ -9015,7 +9064,7 @@ type CreateAccessKeyPayload {
 
 "The access key to revoke."
 input RevokeAccessKeyInput {
-  "The id of the key."
+  "The id or name of the key."
   id: ID!
 }
 
@@ -9029,7 +9078,7 @@ type RevokeAccessKeyPayload {
 
 "The access key to rotate."
 input RotateAccessKeyInput {
-  "The id of the key."
+  "The id or name of the key."
   id: ID!
   "How long the current secret remains valid, at most 720h. ` + "`" + `0s` + "`" + ` (the default) ends it and its streams immediately."
   overlap: Duration = "0s"
@@ -10249,6 +10298,8 @@ func (ec *executionContext) childFields_Node(ctx context.Context, field graphql.
 		return ec.fieldContext_Node_hostPaths(ctx, field)
 	case "diskLimits":
 		return ec.fieldContext_Node_diskLimits(ctx, field)
+	case "features":
+		return ec.fieldContext_Node_features(ctx, field)
 	case "conditions":
 		return ec.fieldContext_Node_conditions(ctx, field)
 	case "subnet":
@@ -10673,6 +10724,8 @@ func (ec *executionContext) childFields_RestartPolicy(ctx context.Context, field
 		return ec.fieldContext_RestartPolicy_attempts(ctx, field)
 	case "window":
 		return ec.fieldContext_RestartPolicy_window(ctx, field)
+	case "onCheck":
+		return ec.fieldContext_RestartPolicy_onCheck(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type RestartPolicy", field.Name)
 }
@@ -17394,11 +17447,11 @@ func (ec *executionContext) _HealthChange_kind(ctx context.Context, field graphq
 			return ec.fieldContext_HealthChange_kind(ctx, field)
 		},
 		func(ctx context.Context) (any, error) {
-			return obj.Kind, nil
+			return obj.ObjectKind(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v muster.ChangeKind) graphql.Marshaler {
-			return ec.marshalOChangeKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.ChangeKind) graphql.Marshaler {
+			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
 		},
 		true,
 		false,
@@ -17406,7 +17459,7 @@ func (ec *executionContext) _HealthChange_kind(ctx context.Context, field graphq
 }
 
 func (ec *executionContext) fieldContext_HealthChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "ChangeKind")
+	return graphql.NewScalarFieldContext("HealthChange", field, true, false, "ChangeKind")
 }
 
 func (ec *executionContext) _HealthChange_objectId(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
@@ -19215,11 +19268,11 @@ func (ec *executionContext) _InstanceChange_kind(ctx context.Context, field grap
 			return ec.fieldContext_InstanceChange_kind(ctx, field)
 		},
 		func(ctx context.Context) (any, error) {
-			return obj.Kind, nil
+			return obj.ObjectKind(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v muster.ChangeKind) graphql.Marshaler {
-			return ec.marshalOChangeKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.ChangeKind) graphql.Marshaler {
+			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
 		},
 		true,
 		false,
@@ -19227,7 +19280,7 @@ func (ec *executionContext) _InstanceChange_kind(ctx context.Context, field grap
 }
 
 func (ec *executionContext) fieldContext_InstanceChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "ChangeKind")
+	return graphql.NewScalarFieldContext("InstanceChange", field, true, false, "ChangeKind")
 }
 
 func (ec *executionContext) _InstanceChange_reason(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
@@ -23586,6 +23639,30 @@ func (ec *executionContext) fieldContext_Node_diskLimits(_ context.Context, fiel
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
 
+func (ec *executionContext) _Node_features(ctx context.Context, field graphql.CollectedField, obj *muster.Node) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Node_features(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Features, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Node_features(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
+}
+
 func (ec *executionContext) _Node_conditions(ctx context.Context, field graphql.CollectedField, obj *muster.Node) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -24009,11 +24086,11 @@ func (ec *executionContext) _NodeChange_kind(ctx context.Context, field graphql.
 			return ec.fieldContext_NodeChange_kind(ctx, field)
 		},
 		func(ctx context.Context) (any, error) {
-			return obj.Kind, nil
+			return obj.ObjectKind(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v muster.ChangeKind) graphql.Marshaler {
-			return ec.marshalOChangeKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.ChangeKind) graphql.Marshaler {
+			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
 		},
 		true,
 		false,
@@ -24021,7 +24098,7 @@ func (ec *executionContext) _NodeChange_kind(ctx context.Context, field graphql.
 }
 
 func (ec *executionContext) fieldContext_NodeChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "ChangeKind")
+	return graphql.NewScalarFieldContext("NodeChange", field, true, false, "ChangeKind")
 }
 
 func (ec *executionContext) _NodeChange_reason(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
@@ -27243,11 +27320,11 @@ func (ec *executionContext) _RegistrationChange_kind(ctx context.Context, field 
 			return ec.fieldContext_RegistrationChange_kind(ctx, field)
 		},
 		func(ctx context.Context) (any, error) {
-			return obj.Kind, nil
+			return obj.ObjectKind(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v muster.ChangeKind) graphql.Marshaler {
-			return ec.marshalOChangeKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.ChangeKind) graphql.Marshaler {
+			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
 		},
 		true,
 		false,
@@ -27255,7 +27332,7 @@ func (ec *executionContext) _RegistrationChange_kind(ctx context.Context, field 
 }
 
 func (ec *executionContext) fieldContext_RegistrationChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "ChangeKind")
+	return graphql.NewScalarFieldContext("RegistrationChange", field, true, false, "ChangeKind")
 }
 
 func (ec *executionContext) _RegistrationChange_reason(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
@@ -28369,6 +28446,30 @@ func (ec *executionContext) _RestartPolicy_window(ctx context.Context, field gra
 
 func (ec *executionContext) fieldContext_RestartPolicy_window(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _RestartPolicy_onCheck(ctx context.Context, field graphql.CollectedField, obj *muster.RestartPolicy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RestartPolicy_onCheck(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.OnCheck, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RestartPolicy_onCheck(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Boolean")
 }
 
 func (ec *executionContext) _RestartServicePayload_service(ctx context.Context, field graphql.CollectedField, obj *RestartServicePayload) (ret graphql.Marshaler) {
@@ -30657,11 +30758,11 @@ func (ec *executionContext) _ServiceChange_kind(ctx context.Context, field graph
 			return ec.fieldContext_ServiceChange_kind(ctx, field)
 		},
 		func(ctx context.Context) (any, error) {
-			return obj.Kind, nil
+			return obj.ObjectKind(), nil
 		},
 		nil,
-		func(ctx context.Context, selections ast.SelectionSet, v muster.ChangeKind) graphql.Marshaler {
-			return ec.marshalOChangeKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.ChangeKind) graphql.Marshaler {
+			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
 		},
 		true,
 		false,
@@ -30669,7 +30770,7 @@ func (ec *executionContext) _ServiceChange_kind(ctx context.Context, field graph
 }
 
 func (ec *executionContext) fieldContext_ServiceChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "ChangeKind")
+	return graphql.NewScalarFieldContext("ServiceChange", field, true, false, "ChangeKind")
 }
 
 func (ec *executionContext) _ServiceChange_reason(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
@@ -34379,6 +34480,15 @@ func (ec *executionContext) unmarshalInputDeployServiceInput(ctx context.Context
 		asMap[k] = v
 	}
 
+	if _, present := asMap["cpuLimit"]; !present {
+		asMap["cpuLimit"] = 0
+	}
+	if _, present := asMap["memLimitMb"]; !present {
+		asMap["memLimitMb"] = 0
+	}
+	if _, present := asMap["diskLimitMb"]; !present {
+		asMap["diskLimitMb"] = 0
+	}
 	if _, present := asMap["image"]; !present {
 		asMap["image"] = ""
 	}
@@ -34413,7 +34523,7 @@ func (ec *executionContext) unmarshalInputDeployServiceInput(ctx context.Context
 		asMap["requestId"] = ""
 	}
 
-	fieldsInOrder := [...]string{"instanceId", "type", "image", "nodeId", "nodeSelector", "queue", "name", "deployUrl", "sha256", "command", "env", "user", "dir", "port", "publish", "checks", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "requestId"}
+	fieldsInOrder := [...]string{"instanceId", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "image", "nodeId", "nodeSelector", "queue", "name", "deployUrl", "sha256", "command", "env", "user", "dir", "port", "publish", "checks", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "requestId"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -34434,6 +34544,41 @@ func (ec *executionContext) unmarshalInputDeployServiceInput(ctx context.Context
 				return it, err
 			}
 			it.Type = data
+		case "cpuLimit":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("cpuLimit"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.CPULimit = data
+		case "memLimitMb":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("memLimitMb"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.MemLimitMB = data
+		case "diskLimitMb":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("diskLimitMb"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.DiskLimitMB = data
+		case "volumes":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volumes"))
+			data, err := ec.unmarshalOVolumeMountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeMountᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Volumes = data
+		case "labels":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("labels"))
+			data, err := ec.unmarshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMap(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Labels = data
 		case "image":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("image"))
 			data, err := ec.unmarshalOString2string(ctx, v)
@@ -35394,6 +35539,12 @@ func (ec *executionContext) unmarshalInputLaunchInstanceInput(ctx context.Contex
 		asMap[k] = v
 	}
 
+	if _, present := asMap["cpuLimit"]; !present {
+		asMap["cpuLimit"] = 0
+	}
+	if _, present := asMap["memLimitMb"]; !present {
+		asMap["memLimitMb"] = 0
+	}
 	if _, present := asMap["name"]; !present {
 		asMap["name"] = ""
 	}
@@ -35410,7 +35561,7 @@ func (ec *executionContext) unmarshalInputLaunchInstanceInput(ctx context.Contex
 		asMap["requestId"] = ""
 	}
 
-	fieldsInOrder := [...]string{"type", "name", "image", "command", "env", "labels", "nodeSelector", "volumes", "diskLimitMb", "nodeId", "queue", "queueTimeout", "requestId"}
+	fieldsInOrder := [...]string{"type", "cpuLimit", "memLimitMb", "name", "image", "command", "env", "labels", "nodeSelector", "volumes", "diskLimitMb", "nodeId", "queue", "queueTimeout", "requestId"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -35419,11 +35570,25 @@ func (ec *executionContext) unmarshalInputLaunchInstanceInput(ctx context.Contex
 		switch k {
 		case "type":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("type"))
-			data, err := ec.unmarshalNInstanceType2githubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceType(ctx, v)
+			data, err := ec.unmarshalOInstanceType2githubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceType(ctx, v)
 			if err != nil {
 				return it, err
 			}
 			it.Type = data
+		case "cpuLimit":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("cpuLimit"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.CPULimit = data
+		case "memLimitMb":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("memLimitMb"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.MemLimitMB = data
 		case "name":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
 			data, err := ec.unmarshalOString2string(ctx, v)
@@ -35932,7 +36097,7 @@ func (ec *executionContext) unmarshalInputRegisterNodeInput(ctx context.Context,
 		asMap["appliedRevision"] = 0
 	}
 
-	fieldsInOrder := [...]string{"id", "uid", "birthToken", "hostname", "addr", "port", "secure", "role", "cpuCount", "memoryMb", "labels", "incarnation", "version", "bootId", "images", "volumes", "hostPaths", "diskLimits", "epoch", "appliedRevision", "instances"}
+	fieldsInOrder := [...]string{"id", "uid", "birthToken", "hostname", "addr", "port", "secure", "role", "cpuCount", "memoryMb", "labels", "incarnation", "version", "bootId", "images", "volumes", "hostPaths", "diskLimits", "features", "epoch", "appliedRevision", "instances"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -36065,6 +36230,13 @@ func (ec *executionContext) unmarshalInputRegisterNodeInput(ctx context.Context,
 				return it, err
 			}
 			it.DiskLimits = data
+		case "features":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("features"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Features = data
 		case "epoch":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("epoch"))
 			data, err := ec.unmarshalOString2string(ctx, v)
@@ -36732,7 +36904,7 @@ func (ec *executionContext) unmarshalInputReportInstancesInput(ctx context.Conte
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"uid", "incarnation", "sequence", "epoch", "appliedRevision", "images", "volumes", "instances"}
+	fieldsInOrder := [...]string{"uid", "incarnation", "sequence", "epoch", "appliedRevision", "images", "volumes", "features", "instances"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -36788,6 +36960,13 @@ func (ec *executionContext) unmarshalInputReportInstancesInput(ctx context.Conte
 				return it, err
 			}
 			it.Volumes = data
+		case "features":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("features"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Features = data
 		case "instances":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("instances"))
 			data, err := ec.unmarshalNInstanceReportInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceReportInputᚄ(ctx, v)
@@ -36880,8 +37059,11 @@ func (ec *executionContext) unmarshalInputRestartPolicyInput(ctx context.Context
 	if _, present := asMap["window"]; !present {
 		asMap["window"] = "10m"
 	}
+	if _, present := asMap["onCheck"]; !present {
+		asMap["onCheck"] = false
+	}
 
-	fieldsInOrder := [...]string{"when", "backoff", "longest", "attempts", "window"}
+	fieldsInOrder := [...]string{"when", "backoff", "longest", "attempts", "window", "onCheck"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -36923,6 +37105,13 @@ func (ec *executionContext) unmarshalInputRestartPolicyInput(ctx context.Context
 				return it, err
 			}
 			it.Window = data
+		case "onCheck":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("onCheck"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.OnCheck = data
 		}
 	}
 	return it, nil
@@ -41304,6 +41493,11 @@ func (ec *executionContext) _Node(ctx context.Context, sel ast.SelectionSet, obj
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
+		case "features":
+			out.Values[i] = ec._Node_features(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
 		case "conditions":
 			out.Values[i] = ec._Node_conditions(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
@@ -42902,6 +43096,11 @@ func (ec *executionContext) _RestartPolicy(ctx context.Context, sel ast.Selectio
 			}
 		case "window":
 			out.Values[i] = ec._RestartPolicy_window(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "onCheck":
+			out.Values[i] = ec._RestartPolicy_onCheck(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -46622,19 +46821,6 @@ func (ec *executionContext) marshalOChangeConnection2ᚖgithubᚗcomᚋmusterᚑ
 	return ec._ChangeConnection(ctx, sel, v)
 }
 
-func (ec *executionContext) unmarshalOChangeKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx context.Context, v any) (muster.ChangeKind, error) {
-	tmp, err := graphql.UnmarshalString(v)
-	res := muster.ChangeKind(tmp)
-	return res, graphql.ErrorOnPath(ctx, err)
-}
-
-func (ec *executionContext) marshalOChangeKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx context.Context, sel ast.SelectionSet, v muster.ChangeKind) graphql.Marshaler {
-	_ = sel
-	_ = ctx
-	res := graphql.MarshalString(string(v))
-	return res
-}
-
 func (ec *executionContext) unmarshalOChangeKind2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKindᚄ(ctx context.Context, v any) ([]muster.ChangeKind, error) {
 	if v == nil {
 		return nil, nil
@@ -46669,6 +46855,25 @@ func (ec *executionContext) marshalOChangeKind2ᚕgithubᚗcomᚋmusterᚑcloud�
 	}
 
 	return ret
+}
+
+func (ec *executionContext) unmarshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx context.Context, v any) (*muster.ChangeKind, error) {
+	if v == nil {
+		return nil, nil
+	}
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.ChangeKind(tmp)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx context.Context, sel ast.SelectionSet, v *muster.ChangeKind) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	_ = sel
+	_ = ctx
+	res := graphql.MarshalString(string(*v))
+	return res
 }
 
 func (ec *executionContext) unmarshalOCheckInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCheckᚄ(ctx context.Context, v any) ([]muster.Check, error) {
@@ -47073,6 +47278,19 @@ func (ec *executionContext) marshalOInstanceStatus2ᚕgithubᚗcomᚋmusterᚑcl
 	}
 
 	return ret
+}
+
+func (ec *executionContext) unmarshalOInstanceType2githubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceType(ctx context.Context, v any) (muster.InstanceType, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.InstanceType(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalOInstanceType2githubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceType(ctx context.Context, sel ast.SelectionSet, v muster.InstanceType) graphql.Marshaler {
+	_ = sel
+	_ = ctx
+	res := graphql.MarshalString(string(v))
+	return res
 }
 
 func (ec *executionContext) unmarshalOInstanceType2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceType(ctx context.Context, v any) (*muster.InstanceType, error) {

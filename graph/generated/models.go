@@ -10,7 +10,7 @@ import (
 
 // The instance to adopt.
 type AdoptInstanceInput struct {
-	// The id of the instance.
+	// The id or name of the instance.
 	ID string `json:"id"`
 }
 
@@ -223,7 +223,7 @@ type RemoveNodePayload struct {
 
 // The service to remove.
 type RemoveServiceInput struct {
-	// The id of the service.
+	// The id or name of the service.
 	ID string `json:"id"`
 }
 
@@ -265,7 +265,7 @@ type ReportInstancesPayload struct {
 
 // The instance to restart.
 type RestartInstanceInput struct {
-	// The id of the instance.
+	// The id or name of the instance.
 	ID string `json:"id"`
 }
 
@@ -279,7 +279,7 @@ type RestartInstancePayload struct {
 
 // The service to restart.
 type RestartServiceInput struct {
-	// The id of the service.
+	// The id or name of the service.
 	ID string `json:"id"`
 }
 
@@ -293,7 +293,7 @@ type RestartServicePayload struct {
 
 // The access key to revoke.
 type RevokeAccessKeyInput struct {
-	// The id of the key.
+	// The id or name of the key.
 	ID string `json:"id"`
 }
 
@@ -321,7 +321,7 @@ type RevokeJoinTokenPayload struct {
 
 // The access key to rotate.
 type RotateAccessKeyInput struct {
-	// The id of the key.
+	// The id or name of the key.
 	ID string `json:"id"`
 	// How long the current secret remains valid, at most 720h. `0s` (the default) ends it and its streams immediately.
 	Overlap *time.Duration `json:"overlap,omitempty"`
@@ -354,7 +354,7 @@ type RotateCertificateAuthorityPayload struct {
 
 // The instance to start.
 type StartInstanceInput struct {
-	// The id of the instance.
+	// The id or name of the instance.
 	ID string `json:"id"`
 }
 
@@ -368,7 +368,7 @@ type StartInstancePayload struct {
 
 // The service to start.
 type StartServiceInput struct {
-	// The id of the service.
+	// The id or name of the service.
 	ID string `json:"id"`
 }
 
@@ -382,7 +382,7 @@ type StartServicePayload struct {
 
 // The instance to stop.
 type StopInstanceInput struct {
-	// The id of the instance.
+	// The id or name of the instance.
 	ID string `json:"id"`
 }
 
@@ -396,7 +396,7 @@ type StopInstancePayload struct {
 
 // The service to stop.
 type StopServiceInput struct {
-	// The id of the service.
+	// The id or name of the service.
 	ID string `json:"id"`
 }
 
@@ -413,7 +413,7 @@ type Subscription struct{}
 
 // The instance to terminate.
 type TerminateInstanceInput struct {
-	// The id of the instance.
+	// The id or name of the instance.
 	ID string `json:"id"`
 }
 

@@ -76,14 +76,18 @@ type discovery struct {
 
 	mu   sync.Mutex
 	kept map[string]bool // subjects of the published entries
+
+	reachability feedReachability
 }
 
 // open connects to the feed. It retries an unreachable server indefinitely and returns only errors in the settings.
 func (d *discovery) open(ctx context.Context, r *registry.Registry, o Options) (err error) {
 	d.registry, d.origin = r, r.ServerInfo().ClusterUID
+	d.reachability.registry = r
 	d.foreign = &foreign{d: d, news: map[string]registry.Foreign{}, seen: map[string]bool{}, due: make(chan struct{}, 1)}
 	settings := o.Feed.feed(filepath.Join(o.DataDir, feedDir))
-	settings.Origin, settings.Follower, settings.OnState, settings.Logger = d.origin, d.foreign, d.turn, o.Logger
+	settings.Origin, settings.Follower, settings.Logger = d.origin, d.foreign, o.Logger
+	settings.OnState = d.reachability.setStream
 	if settings.Embedded.Token, err = o.Feed.token(); err != nil {
 		return err
 	}
@@ -95,17 +99,6 @@ func (d *discovery) open(ctx context.Context, r *registry.Registry, o Options) (
 	defer d.mu.Unlock()
 	d.feed = feed
 	return nil
-}
-
-// turn records whether the feed is reachable. After an interruption during which the subscription remained current, it
-// also reports the feed as synced.
-func (d *discovery) turn(state registration.State) {
-	switch {
-	case !state.Up:
-		d.registry.FeedLost("the discovery feed cannot be reached: " + state.Reason)
-	case d.foreign.isCurrent():
-		d.registry.FeedSynced()
-	}
 }
 
 // Keep replaces the set of published entries. An entry that may not be refreshed, and that this process has not
@@ -198,7 +191,6 @@ type foreign struct {
 	seen   map[string]bool // current foreign subjects
 	synced bool            // the stream was read to its end, but not all of it is committed
 	begun  bool            // the initial state was committed since the server started
-	follow bool            // the committed state is current
 }
 
 // Put receives an entry. An entry of this cluster replaces a foreign one on the same subject.
@@ -226,12 +218,6 @@ func (f *foreign) has(subject string) bool {
 	return f.seen[subject]
 }
 
-func (f *foreign) isCurrent() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.follow
-}
-
 func (f *foreign) tell(n registry.Foreign, there bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -255,13 +241,13 @@ func (f *foreign) Synced() {
 // Lost is called when the stream cannot be followed.
 func (f *foreign) Lost(err error) {
 	f.mu.Lock()
-	f.synced, f.follow = false, false
+	f.synced = false
 	f.mu.Unlock()
 	reason := err.Error()
 	if !errors.Is(err, registration.ErrUnavailable) { // whose text says so itself
 		reason = "the discovery feed cannot be followed: " + reason
 	}
-	f.d.registry.FeedLost(reason)
+	f.d.reachability.setFollower(reason)
 }
 
 func (f *foreign) raise() {
@@ -308,8 +294,8 @@ func (f *foreign) step(ctx context.Context) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if settle && f.synced && len(f.news) == 0 {
-		f.synced, f.begun, f.follow = false, true, true
-		f.d.registry.FeedSynced()
+		f.synced, f.begun = false, true
+		f.d.reachability.setFollower("")
 	}
 	return len(f.news) > 0
 }

@@ -202,7 +202,7 @@ func (s *Stream) Ensure(ctx context.Context) ([]string, error) {
 	have := found.CachedInfo().Config
 	want := s.wanted(have)
 	s.learn(want.MaxAge)
-	if err := unsuitable(want); err != nil {
+	if err := unsuitable(have, want); err != nil {
 		return nil, err
 	}
 	repairs, err := s.repair(ctx, have, want)
@@ -276,7 +276,8 @@ func (s *Stream) explain(ctx context.Context, err error) error {
 	switch {
 	case isAPI && api.ErrorCode == errCodeOverlap:
 		other, _ := s.conn.JetStream().StreamNameBySubject(ctx, Prefix+".>")
-		return fmt.Errorf("another stream, %s, has the feed's subjects; use it, or remove it: %w", other, err)
+		return fmt.Errorf("another stream, %s, has the feed's subjects; remove them there, or set "+
+			"registration-stream to its name, which makes muster change its settings: %w", other, err)
 	case isAPI && api.ErrorCode == errCodeNoPeers:
 		return fmt.Errorf("the NATS cluster has too few servers with JetStream that are up for %d replicas; start more, or lower registration-replicas: %w", s.opts.Replicas, err)
 	case isAPI && api.ErrorCode == errCodeNoCluster:

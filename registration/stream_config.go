@@ -62,9 +62,12 @@ func differences(have, want jetstream.StreamConfig) []string {
 	return names
 }
 
-// unsuitable returns an error for an existing stream that no update can make usable.
-func unsuitable(c jetstream.StreamConfig) error {
+// unsuitable returns an error for an existing stream that no update can make usable, or in which the update to want
+// would delete messages of another application.
+func unsuitable(c, want jetstream.StreamConfig) error {
 	var why string
+	other := slices.IndexFunc(c.Subjects, func(s string) bool { return !strings.HasPrefix(s, Prefix+".") })
+	keepsLess := c.MaxMsgsPerSubject != want.MaxMsgsPerSubject || c.MaxAge == 0 || c.MaxAge > want.MaxAge
 	switch {
 	case c.Retention != jetstream.LimitsPolicy:
 		why = fmt.Sprintf("its retention is %s, not limits", c.Retention)
@@ -74,6 +77,12 @@ func unsuitable(c jetstream.StreamConfig) error {
 		why = "it mirrors the stream " + c.Mirror.Name + ", so nothing can be published to it"
 	case c.AllowMsgCounter:
 		why = "it holds counters (allow_msg_counter)"
+	case c.DenyPurge:
+		why = "it forbids purges (deny_purge), so entries cannot be replaced"
+	case other >= 0 && keepsLess:
+		why = "it has messages of " + c.Subjects[other] + ", which the feed's limits would delete"
+	case len(c.Sources) > 0 && keepsLess:
+		why = "it has messages of the stream " + c.Sources[0].Name + ", which the feed's limits would delete"
 	default:
 		return nil
 	}
@@ -117,8 +126,12 @@ func (s *Stream) sizeLimit(ctx context.Context) (int64, error) {
 	return limit, nil
 }
 
-// nearlyFull returns an error that is errFlawed when the stream is about to drop entries for its size limit.
+// nearlyFull returns an error that is errFlawed when the stream is about to drop entries for one of its limits.
 func nearlyFull(info *jetstream.StreamInfo) error {
+	if most := info.Config.MaxMsgs; most > 0 && info.State.Msgs*100/fullPercent >= uint64(most) {
+		return fmt.Errorf("%w: it holds %d of at most %d messages, and beyond them the oldest entries are dropped: "+
+			"raise max_msgs of the stream %s", errFlawed, info.State.Msgs, most, info.Config.Name)
+	}
 	limit := info.Config.MaxBytes
 	if limit <= 0 || info.State.Bytes < uint64(limit)/100*fullPercent {
 		return nil

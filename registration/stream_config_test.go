@@ -63,6 +63,15 @@ func TestStream_NamesWhatCannotHoldTheFeed(t *testing.T) {
 		{"counters", func(c *jetstream.StreamConfig) {
 			*c = jetstream.StreamConfig{Name: c.Name, Subjects: c.Subjects, AllowMsgCounter: true}
 		}, "it holds counters"},
+		{"without purges", func(c *jetstream.StreamConfig) {
+			*c = jetstream.StreamConfig{Name: c.Name, Subjects: c.Subjects, DenyPurge: true}
+		}, "it forbids purges"},
+		{"of another application", func(c *jetstream.StreamConfig) {
+			*c = jetstream.StreamConfig{Name: c.Name, Subjects: []string{"orders.>"}}
+		}, "messages of orders.>, which the feed's limits would delete"},
+		{"a collection of other streams", func(c *jetstream.StreamConfig) {
+			*c = jetstream.StreamConfig{Name: c.Name, Sources: []*jetstream.StreamSource{{Name: "ORDERS"}}}
+		}, "messages of the stream ORDERS"},
 		{"without acknowledgements", func(c *jetstream.StreamConfig) { c.NoAck = true }, ""},
 		{"refusing new messages", func(c *jetstream.StreamConfig) {
 			c.Discard, c.DiscardNewPerSubject = jetstream.DiscardNew, true
@@ -97,10 +106,15 @@ func TestStream_NamesWhatCannotHoldTheFeed(t *testing.T) {
 
 // A stream with a size limit drops its oldest entries without a word.
 func TestStream_ReportsThatItIsNearlyFull(t *testing.T) {
+	t.Run("bytes", func(t *testing.T) { fillStream(t, 1000, -1, "raise max_bytes") })
+	t.Run("messages", func(t *testing.T) { fillStream(t, -1, 1, "raise max_msgs") })
+}
+
+func fillStream(t *testing.T, bytes, messages int64, want string) {
 	e := open(t)
 	_, js := raw(t, e)
 	config := ccmStream()
-	config.MaxBytes = 1000
+	config.MaxBytes, config.MaxMsgs = bytes, messages
 	if _, err := js.CreateStream(t.Context(), config); err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +125,7 @@ func TestStream_ReportsThatItIsNearlyFull(t *testing.T) {
 	if _, err := js.Publish(t.Context(), registration.Prefix+".prod.http.a.10_0_0_1.0", make([]byte, 850)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Ensure(t.Context()); !contains(err, "raise max_bytes") {
+	if _, err := s.Ensure(t.Context()); !contains(err, want) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -231,16 +231,18 @@ func ufwEnabled() bool {
 	return err == nil && strings.Contains(strings.ToLower(string(text)), "\nenabled=yes")
 }
 
+// firewalld returns commands that can be repeated after an interruption. The policy accepts packets to instances, and
+// the zone those from them. The zone comes last, because with it the firewall is no longer reported.
 func (n *Network) firewalld() Dropper {
+	create := "firewall-cmd --permanent --new-policy=" + n.Bridge() + "; " // fails if it exists
 	steps := []string{
-		"--permanent --zone=trusted --add-interface=" + n.Bridge(), // packets from instances
-		"--permanent --new-policy=" + n.Bridge(),                   // packets to instances
 		"--permanent --policy=" + n.Bridge() + " --add-ingress-zone=ANY",
 		"--permanent --policy=" + n.Bridge() + " --add-egress-zone=trusted",
 		"--permanent --policy=" + n.Bridge() + " --set-target=ACCEPT",
+		"--permanent --zone=trusted --change-interface=" + n.Bridge(),
 		"--reload",
 	}
-	return Dropper{Name: "firewalld", Fix: "firewall-cmd " + strings.Join(steps, " && firewall-cmd ")}
+	return Dropper{Name: "firewalld", Fix: create + "firewall-cmd " + strings.Join(steps, " && firewall-cmd ")}
 }
 
 // namedIn reports whether one of the rules, in the format of iptables -S, matches the bridge or the instances'

@@ -30,10 +30,13 @@ one directory. Without root there is no agent and no instance can be launched;
 everything else works.
 
 A new cluster gets a network for its instances and node ports that other clusters on this
-machine do not use, unless --instance-network and --publish-from are set.
+machine do not use, unless --instance-network and --publish-from are set. If another
+cluster's server has port 9000, this one takes the next free ports, unless --listen is set.
 
 Ctrl-C stops both. Instances continue to run and the next muster dev manages them again,
 unless --ephemeral is set.`
+
+const defaultDevDir = ".muster"
 
 type devFlags struct {
 	dir       string
@@ -64,7 +67,7 @@ func (a *app) devCommand() *cobra.Command {
 		},
 	}
 	settings(c.Flags(), func(f *pflag.FlagSet) {
-		f.StringVar(&d.dir, "data-dir", ".muster", "`DIRECTORY` for all data")
+		f.StringVar(&d.dir, "data-dir", defaultDevDir, "`DIRECTORY` for all data")
 		f.StringVar(&d.server.Listen, "listen", d.server.Listen, "`ADDRESS` of the server; port 0: any free port")
 		f.StringVar(&d.agent.listen, "agent-listen", agent.DefaultListen,
 			"`ADDRESS` of the agent; port 0: any free port")
@@ -94,6 +97,7 @@ func (a *app) dev(ctx context.Context, d devFlags, log *slog.Logger) (err error)
 	if err := d.chooseSettings(a.serversHere()); err != nil {
 		return err
 	}
+	d.avoidPortsOf(a.serversHere())
 	s, err := a.openServer(ctx, d.server)
 	if err != nil {
 		return err

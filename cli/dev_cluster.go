@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/local"
@@ -107,4 +109,29 @@ func usedBy(servers []local.Server, wanted netip.Prefix) bool {
 		}
 	}
 	return false
+}
+
+// avoidPortsOf moves server and agent to the next free ports if another server of this machine has the default one.
+func (d *devFlags) avoidPortsOf(others []local.Server) {
+	at, err := netip.ParseAddrPort(d.server.Listen)
+	taken := slices.ContainsFunc(others, func(s local.Server) bool { return s.Addr.Port() == at.Port() })
+	if err != nil || !taken || d.given("listen") {
+		return
+	}
+	for n := range uint16(maxClusters) {
+		port := at.Port() + 2*(n+1)
+		server, agent := netip.AddrPortFrom(at.Addr(), port).String(), netip.AddrPortFrom(at.Addr(), port+1).String()
+		if canListen(server) && canListen(agent) {
+			d.server.Listen = server
+			if !d.agent.listenGiven {
+				d.agent.listen, d.agent.listenGiven = agent, true
+			}
+			return
+		}
+	}
+}
+
+func canListen(address string) bool {
+	l, err := net.Listen("tcp", address)
+	return err == nil && l.Close() == nil
 }

@@ -76,6 +76,11 @@ func (a *app) doctorCommand() *cobra.Command {
 
 func (a *app) doctor(command *cobra.Command, d doctorFlags) (err error) {
 	ctx := command.Context()
+	// Beside `make run`, the agent to examine is that one.
+	dev := filepath.Join(defaultDevDir, "agent")
+	if !command.Flags().Changed("state-dir") && !agent.AtWork(d.stateDir) && agent.AtWork(dev) {
+		d.stateDir = dev
+	}
 	if d.stateDir, err = filepath.Abs(d.stateDir); err != nil {
 		return usageError("--state-dir cannot be found: %w", err)
 	}

@@ -51,8 +51,8 @@ func TestDev(t *testing.T) {
 	}
 }
 
-// TestDev_BesideAnother starts a cluster on a machine where the instance of another one still runs, and then the first
-// one again.
+// TestDev_BesideAnother starts a cluster on a machine where the instance of another one still runs, and then both
+// at once.
 func TestDev_BesideAnother(t *testing.T) {
 	first := &dev{netns: fmt.Sprintf("muster-two-%d", os.Getpid()), dir: t.TempDir()}
 	command(t, "ip", "netns", "add", first.netns)
@@ -65,6 +65,7 @@ func TestDev_BesideAnother(t *testing.T) {
 		`  instance   i-1 "hello" launched: RUNNING at 10.214.0.2, `,
 		`  service    svc-1 "site" deployed: HEALTHY at http://127.0.0.1:30050/ (`,
 	)
+	first.meanwhile = func() { wantLines(t, second.run(t), `  registry   http://127.0.0.1:9002, `) }
 	wantLines(t, first.run(t, "EPHEMERAL=1"), `  instance   i-1 "hello" is still here: RUNNING at 10.213.0.2, `)
 	wantLines(t, second.run(t, "EPHEMERAL=1"), `  instance   i-1 "hello" is still here: RUNNING at 10.214.0.2, `)
 }
@@ -147,7 +148,10 @@ func TestDev_Deleted(t *testing.T) {
 }
 
 // dev is a directory that `muster dev` runs on, and the network that it runs in.
-type dev struct{ netns, dir string }
+type dev struct {
+	netns, dir string
+	meanwhile  func() // called while it runs
+}
 
 // run runs it until its story is told, interrupts it, and returns the story.
 func (d *dev) run(t *testing.T, env ...string) string {
@@ -169,6 +173,9 @@ func (d *dev) run(t *testing.T, env ...string) string {
 		story.WriteString(lines.Text() + "\n")
 		if strings.HasPrefix(lines.Text(), "Ctrl-C stops it.") {
 			d.try(t, story.String())
+			if d.meanwhile != nil {
+				d.meanwhile()
+			}
 			if err := process.Process.Signal(os.Interrupt); err != nil {
 				t.Error(err)
 			}

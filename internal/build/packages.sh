@@ -49,7 +49,7 @@ for tool in nginx haproxy promtool; do
 done
 command -v nats-server >/dev/null || leave_out "it needs nats-server" "${needs_nats[@]}"
 command -v node >/dev/null || leave_out "it needs Node.js" "${needs_node[@]}"
-for tool in nginx haproxy caddy; do
+for tool in nginx haproxy caddy chromium; do
 	command -v "$tool" >/dev/null || leave_out "it needs $tool" "${needs_proxies[@]}"
 done
 from_conda traefik traefik || leave_out "it needs Traefik, see internal/build/conda.sh" "${needs_proxies[@]}"

@@ -3,7 +3,6 @@ package muster
 import (
 	"cmp"
 	"errors"
-	"math"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -11,6 +10,8 @@ import (
 	"text/template"
 	"text/template/parse"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/units"
 )
 
 // The limits and defaults of registrations.
@@ -187,26 +188,14 @@ func checkTTL(field string, ttl *time.Duration) error {
 	return nil
 }
 
-// ttlHours returns the number of hours in a unit that Go does not support, or 0 if the unit is unknown.
-func ttlHours(unit string) int64 {
-	switch unit {
-	case "d":
-		return 24
-	case "w":
-		return 7 * 24
-	case "M":
-		return 30 * 24
-	case "y":
-		return 365 * 24
-	}
-	return 0
-}
-
 // ParseRegistrationTTL parses a TTL: `never`, or a duration with Go's units and d (24 hours), w (7 days), M (30 days)
-// and y (365 days). The result must be a whole number of seconds, at least one.
+// and y (365 days). A number alone means seconds. The result must be a whole number of seconds, at least one.
 func ParseRegistrationTTL(field, text string) (time.Duration, error) {
-	ttl, ok := parseTTL(text)
-	if !ok {
+	if units.IsNever(text) {
+		return RegistrationTTLForever, nil
+	}
+	ttl, err := units.Duration(text)
+	if err != nil || ttl < 0 {
 		return 0, InvalidField(field,
 			"%.80q is no time to live; use never, or a duration such as 30s, 5m, 1d12h, 2w", text)
 	}
@@ -214,44 +203,6 @@ func ParseRegistrationTTL(field, text string) (time.Duration, error) {
 		return 0, err
 	}
 	return ttl, nil
-}
-
-// parseTTL parses the text without checking the range.
-func parseTTL(text string) (time.Duration, bool) {
-	if text == "never" {
-		return RegistrationTTLForever, true
-	}
-	var sum time.Duration
-	for rest := text; rest != ""; {
-		digits := strings.IndexFunc(rest, func(c rune) bool { return c != '.' && (c < '0' || c > '9') })
-		if digits <= 0 {
-			return 0, false
-		}
-		end := strings.IndexAny(rest[digits:], ".0123456789")
-		if end < 0 {
-			end = len(rest) - digits
-		}
-		part, ok := ttlPart(rest[:digits], rest[digits:digits+end])
-		if !ok || sum > math.MaxInt64-part {
-			return 0, false
-		}
-		sum += part
-		rest = rest[digits+end:]
-	}
-	return sum, text != ""
-}
-
-func ttlPart(number, unit string) (time.Duration, bool) {
-	hours := ttlHours(unit)
-	if hours == 0 {
-		d, err := time.ParseDuration(number + unit)
-		return d, err == nil
-	}
-	d, err := time.ParseDuration(number + "h")
-	if err != nil || d > math.MaxInt64/time.Duration(hours) {
-		return 0, false
-	}
-	return d * time.Duration(hours), true
 }
 
 // FormatRegistrationTTL returns `never`, or the TTL in Go's format.

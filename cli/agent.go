@@ -22,6 +22,7 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/units"
 )
 
 const agentLong = `Run the agent of this machine. The agent registers the machine as a node, runs the
@@ -89,7 +90,8 @@ func (a *app) agentCommand() *cobra.Command {
 			"`TOKEN@HOST[:PORT]` of the server to join; has no effect once this machine has joined with it")
 		addressFlags(f, &flags)
 		f.StringVar(&flags.stateDir, "state-dir", defaultStateDir, "`DIRECTORY` for instances and images")
-		f.StringVar(&flags.role, "role", string(muster.Compute), "`ROLE` of this node: COMPUTE runs instances, SERVICE does not")
+		f.StringVar(&flags.role, "role", string(muster.Compute),
+			"`ROLE` of this node: COMPUTE runs instances, SERVICE and STORAGE do not")
 		nodeFlags(f, &flags)
 		archiveFlags(f, &flags.images)
 		logs.declare(f, slog.LevelInfo)
@@ -111,7 +113,8 @@ func addressFlags(f *pflag.FlagSet, flags *agentFlags) {
 // nodeFlags declares the agent settings that `agent` and `dev` share.
 func nodeFlags(f *pflag.FlagSet, flags *agentFlags) {
 	f.IntVar(&flags.cpus, "cpus", 0, "CPUs for instances; 0: all of this machine")
-	f.IntVar(&flags.memory, "memory", 0, "`MIB` of memory for instances; 0: 90 % of this machine's")
+	sizeVar(f, &flags.memory, "memory", units.MiB,
+		"memory for instances, such as 8G; a number alone means MiB; 0: 90 % of this machine's")
 	f.StringToStringVar(&flags.labels, "label", nil, "labels `KEY=VALUE` of this node, separated by commas")
 	launcherFlags(f, flags)
 	f.StringSliceVar(&flags.hostPaths, "allow-host-path", nil,
@@ -121,10 +124,11 @@ func nodeFlags(f *pflag.FlagSet, flags *agentFlags) {
 		"add routes to instances on nodes in the same network as this one; false: you manage these routes")
 	f.BoolVar(&flags.masquerade, "masquerade", true,
 		"send traffic that leaves the cluster from this machine's address (NAT); false: from the instance's own")
-	f.Int64Var(&flags.artifactLimit, "artifact-limit", artifact.DefaultLimit,
-		"maximum size of a service's download, in bytes")
-	f.Int64Var(&flags.artifactKeep, "artifact-keep", artifact.DefaultKeep,
-		"size of the cache of service files, in bytes; cached services start without downloading; 0: no cache")
+	flags.artifactLimit, flags.artifactKeep = artifact.DefaultLimit, artifact.DefaultKeep
+	sizeVar(f, &flags.artifactLimit, "artifact-limit", units.Byte,
+		"maximum size of a service's download")
+	sizeVar(f, &flags.artifactKeep, "artifact-keep", units.Byte,
+		"size of the cache of service files; cached services start without downloading; 0: no cache")
 	f.DurationVar(&flags.imageKeep, "image-keep", 24*time.Hour, "time that an unused image stays in this node's cache")
 }
 

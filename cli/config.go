@@ -10,24 +10,23 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/yamlfile"
 	"github.com/muster-cloud/muster/keyfile"
 )
 
 // config is the file with the servers and access keys of a user. Only its owner can read it.
 type config struct {
-	Current  string          `yaml:"current,omitempty"`
-	Contexts []configContext `yaml:"contexts,omitempty"`
+	Current  string          `json:"current,omitempty"`
+	Contexts []configContext `json:"contexts,omitempty"`
 }
 
 // configContext is a server with its access key.
 type configContext struct {
-	Name   string `yaml:"name"`
-	Server string `yaml:"server"`
-	Key    string `yaml:"key,omitempty"` // empty: logged out
-	CA     string `yaml:"ca,omitempty"`  // PEM certificates to verify the server; empty: those of this machine
+	Name   string `json:"name"`
+	Server string `json:"server"`
+	Key    string `json:"key,omitempty"` // empty: logged out
+	CA     string `json:"ca,omitempty"`  // PEM certificates to verify the server; empty: those of this machine
 }
 
 // configPath returns the path of the file, below XDG_CONFIG_HOME or ~/.config.
@@ -49,7 +48,7 @@ func (a *app) load() (*config, error) {
 	if err != nil {
 		return &config{}, nil
 	}
-	text, err := keyfile.Read(path)
+	text, err := keyfile.ReadText(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return &config{}, nil
@@ -57,8 +56,25 @@ func (a *app) load() (*config, error) {
 		return nil, err
 	}
 	s := new(config)
-	if err := yaml.Unmarshal(text, s); err != nil { // err is not shown: it quotes the file, which contains keys
-		return nil, usageError("%s cannot be parsed: correct it, or delete it and log in again", path)
+	file, err := yamlfile.Decode(path, text, s, yamlfile.Options{
+		Aliases:       true,
+		IgnoreUnknown: true, // a later version may have written the file
+		Fields: map[string]yamlfile.Field{
+			"current":         {Nullable: true},
+			"contexts.name":   {Example: "prod"},
+			"contexts.server": {Example: "https://ops.example:9000"},
+			"contexts.key":    {Nullable: true},
+			"contexts.ca":     {Nullable: true},
+		},
+	})
+	if err != nil && !errors.Is(err, yamlfile.ErrEmpty) {
+		return nil, usageError("%w (config.yaml cannot be parsed: correct it, or delete it and log in again)", err)
+	}
+	for i, c := range s.Contexts {
+		if c.Server == "" { // the client would send the key to the default server
+			return nil, usageError("%w", file.Errorf(fmt.Sprintf("contexts[%d].server", i),
+				"it is missing; write for example server: https://ops.example:9000"))
+		}
 	}
 	return s, nil
 }
@@ -72,7 +88,7 @@ func (a *app) save(s *config) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return fmt.Errorf("save the contexts: %w", err)
 	}
-	text, err := yaml.Marshal(s)
+	text, err := yamlfile.Encode(s)
 	if err != nil {
 		return fmt.Errorf("save the contexts: %w", err)
 	}

@@ -3,12 +3,14 @@ package cli
 import (
 	"fmt"
 	"io"
-	"os"
+	"maps"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/envfile"
+	"github.com/muster-cloud/muster/internal/textfile"
 )
 
 // maxEnvFile is the maximum size of an environment file, in bytes.
@@ -27,26 +29,31 @@ func (e *environment) declare(f *pflag.FlagSet, short string) {
 		"`FILE` with environment variables, one KEY=VALUE per line; may be repeated")
 }
 
-// read returns the variables. --env overrides files, and later files override earlier ones.
+// read is like load, without the notes.
 func (e *environment) read(lookup func(string) (string, bool)) (muster.Map, error) {
+	return e.load(Std{LookupEnv: lookup, Err: io.Discard})
+}
+
+// load returns the variables and prints the notes on the files. --env overrides files, and later files override earlier
+// ones.
+func (e *environment) load(std Std) (muster.Map, error) {
 	env := muster.Map{}
 	for _, name := range e.files {
-		lines, err := readEnvFile(name)
+		text, err := textfile.Read(name, maxEnvFile)
 		if err != nil {
-			return nil, err
+			return nil, usageError("--env-file: %w", err)
 		}
-		for n, line := range lines {
-			line = strings.TrimSuffix(line, "\r")
-			if trimmed := strings.TrimSpace(line); trimmed == "" || trimmed[0] == '#' {
-				continue
-			}
-			if err := addVariable(env, line, lookup); err != nil {
-				return nil, usageError("--env-file %s: line %d: %w", name, n+1, err) // the line itself may be a secret
-			}
+		variables, notes, err := envfile.Parse(text, std.LookupEnv)
+		for _, note := range notes {
+			_, _ = fmt.Fprintf(std.Err, "muster: note: --env-file %s: %s\n", oneLine(name), note)
 		}
+		if err != nil {
+			return nil, usageError("--env-file %s: %w", name, err)
+		}
+		maps.Copy(env, variables)
 	}
 	for _, entry := range e.given {
-		if err := addVariable(env, entry, lookup); err != nil {
+		if err := addVariable(env, entry, std.LookupEnv); err != nil {
 			key, _, _ := strings.Cut(entry, "=")
 			return nil, usageError("--env %s: %w", quote(key), err)
 		}
@@ -69,21 +76,4 @@ func addVariable(env muster.Map, entry string, lookup func(string) (string, bool
 	}
 	env[key] = value
 	return nil
-}
-
-func readEnvFile(name string) ([]string, error) {
-	file, err := os.Open(name)
-	if err != nil {
-		return nil, usageError("--env-file: %w", err)
-	}
-	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(file, maxEnvFile+1))
-	if err != nil {
-		return nil, fmt.Errorf("--env-file %s: %w", name, err)
-	}
-	if len(text) > maxEnvFile {
-		return nil, usageError(
-			"--env-file %s is larger than %d bytes; give a file with one KEY=VALUE per line", name, maxEnvFile)
-	}
-	return strings.Split(string(text), "\n"), nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/units"
 )
 
 // defaultStateDir is the agent's default directory for instances and images.
@@ -25,8 +26,8 @@ func (a *app) imageCommand() *cobra.Command {
 // archiveFlags declares the limits for images, which server and agent share.
 func archiveFlags(f *pflag.FlagSet, l *archive.Limits) {
 	*l = l.WithDefaults()
-	f.Int64Var(&l.Upload, "max-image-upload", l.Upload, "maximum size of an image's archive, in bytes")
-	f.Int64Var(&l.Unpacked, "max-image-size", l.Unpacked, "maximum size of an image's files, in bytes")
+	sizeVar(f, &l.Upload, "max-image-upload", units.Byte, "maximum size of an image's archive")
+	sizeVar(f, &l.Unpacked, "max-image-size", units.Byte, "maximum size of an image's files")
 	f.IntVar(&l.Entries, "max-image-entries", l.Entries, "maximum number of files, directories and links in an image")
 	f.IntVar(&l.Ratio, "max-image-ratio", l.Ratio,
 		"maximum ratio of an image's unpacked size to the size of its archive")

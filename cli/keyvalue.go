@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/units"
 )
 
 // keySetter parses the value of one key in a flag such as --check.
@@ -30,7 +32,7 @@ func readKeyValues(flag, text string, keys []keySetter, rest func(key, value str
 		if hasValue && rest != nil && rest(key, value) {
 			continue
 		}
-		at := slices.IndexFunc(keys, func(k keySetter) bool { return plainKey(k.name) == plainKey(key) })
+		at := slices.IndexFunc(keys, func(k keySetter) bool { return units.Fold(k.name) == units.Fold(key) })
 		switch {
 		case at < 0:
 			return usageError(
@@ -58,10 +60,6 @@ func keyNames(keys []keySetter) []string {
 		names[i] = k.name
 	}
 	return names
-}
-
-func plainKey(name string) string {
-	return strings.ToLower(strings.NewReplacer("-", "", "_", "").Replace(name))
 }
 
 // splitWords splits text like a shell: parts of a word can be in '…' or "…", and a backslash escapes the next
@@ -128,7 +126,7 @@ func numberKey(to *int) func(string) error {
 
 func switchKey(to *bool) func(string) error {
 	return func(value string) error {
-		on, err := strconv.ParseBool(value)
+		on, err := units.Bool(value)
 		if err != nil && value != bareValue {
 			return usageError("%s is neither true nor false", quote(value))
 		}
@@ -139,7 +137,7 @@ func switchKey(to *bool) func(string) error {
 
 func durationKey(to *time.Duration) func(string) error {
 	return func(value string) error {
-		d, err := time.ParseDuration(value)
+		d, err := units.Duration(value)
 		if err != nil || d <= 0 {
 			return usageError("%s is not a time above 0s; use for example 5s or 1m30s", quoteBare(value))
 		}
@@ -161,11 +159,8 @@ func wordKey[S ~string](to *S, words ...S) func(string) error {
 }
 
 func oneWord[S ~string](value string, words []S) (S, bool) {
-	at := slices.IndexFunc(words, func(w S) bool { return plainKey(string(w)) == plainKey(value) })
-	if at < 0 {
-		return "", false
-	}
-	return words[at], true
+	word, err := units.Enum(value, words...)
+	return word, err == nil
 }
 
 // lowered returns the values of an enumeration in the form used on the command line.

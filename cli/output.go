@@ -12,8 +12,10 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/goccy/go-yaml"
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/units"
+	"github.com/muster-cloud/muster/internal/yamlfile"
 )
 
 // Formats of -o.
@@ -29,12 +31,11 @@ func (f *format) String() string { return string(*f) }
 func (f *format) Type() string   { return "FORMAT" }
 
 func (f *format) Set(text string) error {
-	switch text {
-	case formatTable, formatJSON, formatYAML:
-		*f = format(text)
-		return nil
+	word, err := units.Enum[format](text, formatTable, formatJSON, formatYAML)
+	if err == nil {
+		*f = word
 	}
-	return fmt.Errorf("use table, json or yaml")
+	return err
 }
 
 // write prints value as JSON or YAML, or calls table.
@@ -58,11 +59,7 @@ func writeJSON(w io.Writer, value any) error {
 
 // writeYAML converts via JSON, so that field names and their order are the same.
 func writeYAML(w io.Writer, value any) error {
-	text, err := json.Marshal(value)
-	if err != nil {
-		return fmt.Errorf("encode the answer: %w", err)
-	}
-	text, err = yaml.JSONToYAML(text)
+	text, err := yamlfile.Encode(value)
 	if err != nil {
 		return fmt.Errorf("encode the answer as yaml: %w", err)
 	}

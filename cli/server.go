@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/muster-cloud/muster/internal/units"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -90,7 +91,7 @@ func serverFlags(f *pflag.FlagSet, o *server.Options) {
 	f.IntVar(&o.LogReaders, "log-readers", o.LogReaders, "maximum number of instance logs read at the same time")
 	f.IntVar(&o.LogReadersPerNode, "log-readers-per-node", o.LogReadersPerNode,
 		"maximum number of instance logs read at the same time from one node")
-	f.Int64Var(&o.ImageReserve, "image-reserve", o.ImageReserve, "bytes of disk space that an image import leaves free")
+	sizeVar(f, &o.ImageReserve, "image-reserve", units.Byte, "disk space that an image import leaves free")
 	retentionFlags(f, o)
 }
 
@@ -148,8 +149,8 @@ func limitFlags(f *pflag.FlagSet, o *server.Options) {
 		"maximum time for an operation, or for one event of a subscription")
 	f.DurationVar(&o.PingInterval, "ping-interval", o.PingInterval,
 		"time between pings on a WebSocket, at most 20s; without an answer for twice this time, it is closed")
-	f.Int64Var(&l.Body, "max-body", l.Body, "maximum size of a request, in bytes")
-	f.Int64Var(&l.AgentBody, "max-agent-body", l.AgentBody, "maximum size of an agent's report, in bytes")
+	sizeVar(f, &l.Body, "max-body", units.Byte, "maximum size of a request")
+	sizeVar(f, &l.AgentBody, "max-agent-body", units.Byte, "maximum size of an agent's report")
 	f.IntVar(&l.Tokens, "max-tokens", l.Tokens, "maximum number of tokens in a document")
 	f.IntVar(&l.Depth, "max-depth", l.Depth, "maximum nesting of selections in an operation")
 	f.IntVar(&l.Fields, "max-fields", l.Fields, "maximum number of fields in an operation, with fragments expanded")

@@ -69,8 +69,6 @@ func badValue(name string, f *pflag.Flag, value string, err error) error {
 		reason = invalid.Unwrap().Error()
 	}
 	switch f.Value.Type() {
-	case "duration":
-		reason = "use a time such as 10s or 1h30m"
 	case "int", "int64", "float64":
 		reason = "use a number"
 	case "bool":

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/internal/textfile"
 )
 
 // maxSize is the maximum size of a file, in bytes.
@@ -39,6 +40,20 @@ func Read(path string) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(file, maxSize))
 	if err != nil {
 		return nil, fmt.Errorf("read a key file: %w", err)
+	}
+	return text, nil
+}
+
+// ReadText is like Read for a file that a person may have saved. It converts UTF-16 to UTF-8, removes a byte order mark
+// and ends lines with LF. It returns INVALID if the file is not text.
+func ReadText(path string) ([]byte, error) {
+	raw, err := Read(path)
+	if err != nil {
+		return nil, err
+	}
+	text, err := textfile.Decode(raw)
+	if err != nil {
+		return nil, muster.Errorf(muster.Invalid, "%s: %w", path, err)
 	}
 	return text, nil
 }

@@ -237,7 +237,7 @@ func (c *Conn) given() []nats.Option {
 		nats.ReconnectHandler(func(*nats.Conn) { c.changed(nil) }),
 	}
 	if c.opts.Credentials != "" {
-		given = append(given, nats.UserCredentials(c.opts.Credentials))
+		given = append(given, credentialsFile(c.opts.Credentials))
 	}
 	if c.opts.TLS != nil {
 		given = append(given, nats.Secure(c.opts.TLS))

@@ -52,6 +52,9 @@ func (t *wireTTL) UnmarshalJSON(data []byte) error {
 func (t *wireTTL) parse(text string) error {
 	ttl, err := time.ParseDuration(text)
 	if err != nil && text != "" {
+		if _, err := strconv.ParseFloat(text, 64); err == nil { // seconds for people, nanoseconds for publishers
+			return fmt.Errorf("ttl: %.80q has no unit", text)
+		}
 		ttl, err = muster.ParseRegistrationTTL("ttl", text)
 		if err != nil {
 			return err

@@ -16,7 +16,8 @@ func TestParseTTL(t *testing.T) {
 		"1s":    time.Second, "90s": 90 * time.Second, "5m": 5 * time.Minute, "1h30m": 90 * time.Minute, "1.5m": 90 * time.Second, "1000ms": time.Second,
 		"1d": day, "1d12h": 36 * time.Hour, "2w": 14 * day, "1M": 30 * day, "1M1m": 30*day + time.Minute, "1y": 365 * day, "1.5d": 36 * time.Hour,
 		"1y1M1w1d1h1m1s": (365+30+7+1)*day + time.Hour + time.Minute + time.Second,
-		"0.5s0.5s":       time.Second,
+		"5":              5 * time.Second, " 5s ": 5 * time.Second, "Never": muster.RegistrationTTLForever,
+		"0.5s0.5s": time.Second,
 	} {
 		if got, err := muster.ParseRegistrationTTL("ttl", text); err != nil || got != want {
 			t.Errorf("%q: got %s, %v, want %s", text, got, err, want)
@@ -26,7 +27,7 @@ func TestParseTTL(t *testing.T) {
 
 func TestParseTTL_Refuses(t *testing.T) {
 	for _, text := range []string{
-		"", " ", "5s garbage", "5s ", " 5s", "5", "s", "d", "-5s", "+5s", "-1d", "0", "0s", "0d", "500ms", "1.5s", "1ns", "Never", "never ", "forever",
+		"", " ", "5s garbage", "-1s", "-1ns", "s", "d", "-5s", "-1d", "0", "0s", "0d", "500ms", "1.5s", "1ns", "forever",
 		"5S", "1D", "1W", "1Y", "5sec", "1d-12h", "1..5h", ".h", "1e3s", "1_000s", "300y", "200y200y", "9999999999999999999d", "9223372036854775807h", "١s", "1d\x00", "1dd",
 	} {
 		got, err := muster.ParseRegistrationTTL("entry.ttl", text)

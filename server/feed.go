@@ -60,7 +60,7 @@ func (o *FeedOptions) token() (string, error) {
 	if o.TokenFile == "" {
 		return "", nil
 	}
-	text, err := keyfile.Read(o.TokenFile)
+	text, err := keyfile.ReadText(o.TokenFile)
 	if err != nil {
 		return "", fmt.Errorf("--nats-token-file: %w", err)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/textfile"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -176,13 +177,26 @@ func (g *givenCertificate) open() error {
 }
 
 func (g *givenCertificate) loadLocked(version [2]fileVersion) error {
-	pair, err := tls.LoadX509KeyPair(g.cert, g.key)
+	pair, err := g.read()
 	if err != nil {
 		return muster.Errorf(muster.Invalid,
 			"the certificate %s with the key %s cannot be used: %w", g.cert, g.key, err)
 	}
 	g.loaded, g.version = &pair, version
 	return nil
+}
+
+func (g *givenCertificate) read() (tls.Certificate, error) {
+	const limit = 4 << 20
+	chain, err := textfile.Read(g.cert, limit)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.Read(g.key, limit)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(chain, key)
 }
 
 func (g *givenCertificate) versions() (v [2]fileVersion, err error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/internal/textfile"
 )
 
 // Values of Options.ResolvConf, besides the path of a file.
@@ -30,7 +31,7 @@ func (d *Driver) Resolver() (string, error) {
 	case ResolvAuto:
 		return network.Resolver(network.ResolvConfs()...), nil
 	}
-	text, err := os.ReadFile(d.opts.ResolvConf)
+	text, err := textfile.Read(d.opts.ResolvConf, maxResolvConf)
 	if err != nil {
 		return "", muster.Errorf(muster.Unavailable,
 			"the resolv.conf for instances cannot be read: choose another file with --resolv-conf, or auto: %w", err)

@@ -3,12 +3,13 @@ package render
 import (
 	"bytes"
 	"errors"
-	"os"
 	"path/filepath"
 	"text/template"
+
+	"github.com/muster-cloud/muster/internal/textfile"
 )
 
-// maxText is the maximum size of a rendered text, in bytes.
+// maxText is the maximum size of a template and of a rendered text, in bytes.
 const maxText = 64 << 20
 
 // Content creates the text of a file and returns the counts of its lookups.
@@ -16,7 +17,7 @@ type Content func(a *Answer) (text []byte, calls Calls, err error)
 
 // ReadTemplate parses a template file. Errors have the type *Error and the kind BadTemplate.
 func ReadTemplate(path string) (Content, error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path, maxText)
 	if err != nil {
 		return nil, failure(BadTemplate, path, err, "the template cannot be read: %s", err)
 	}

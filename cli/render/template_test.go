@@ -139,7 +139,7 @@ targets:
 		"":                         "targets",
 		"targets: [{output: x}]":   "template",
 		"target: []":               "target",
-		"quiet: soon\ntargets: []": `"soon" is no time`,
+		"quiet: soon\ntargets: []": "line 1: quiet: use a time such as 500ms",
 		"{":                        "bad.yaml",
 		"targets: [{template: a.tmpl, output: x}, {template: a.tmpl, output: x}]": "twice",
 	} {

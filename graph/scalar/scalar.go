@@ -14,6 +14,7 @@ import (
 	"github.com/99designs/gqlgen/graphql"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/units"
 )
 
 // MarshalTime writes RFC 3339 text in UTC, or null for the zero time.
@@ -40,15 +41,19 @@ func UnmarshalTime(v any) (time.Time, error) {
 // MarshalDuration writes a duration in Go's format, such as "1m30s".
 func MarshalDuration(d time.Duration) graphql.Marshaler { return quoted(d.String()) }
 
-// UnmarshalDuration reads a duration in Go's format.
+// UnmarshalDuration reads a duration such as "30", "5m" or "1d12h". "never" becomes muster.RegistrationTTLForever,
+// which is negative and so refused by every field but an entry's TTL.
 func UnmarshalDuration(v any) (time.Duration, error) {
 	s, ok := v.(string)
 	if !ok {
 		return 0, fmt.Errorf("a Duration is text such as \"10s\" or \"1h30m\"")
 	}
-	d, err := time.ParseDuration(s)
+	if units.IsNever(s) {
+		return muster.RegistrationTTLForever, nil
+	}
+	d, err := units.Duration(s)
 	if err != nil {
-		return 0, fmt.Errorf("%q is not a Duration: write text such as \"10s\" or \"1h30m\"", s)
+		return 0, fmt.Errorf("%.80q is not a Duration: %w", s, err)
 	}
 	return d, nil
 }

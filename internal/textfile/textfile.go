@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
@@ -42,6 +43,20 @@ func ReadFrom(r io.Reader, name string, limit int) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return text, nil
+}
+
+// FirstLine decodes the first line of a stream, of which it reads at most limit bytes. It does not wait for the end of
+// the stream. The line is expected to consist of ASCII characters, as a key does.
+func FirstLine(r io.Reader, limit int) (string, error) {
+	raw, err := bufio.NewReader(io.LimitReader(r, int64(limit))).ReadBytes('\n')
+	if err != nil && !errors.Is(err, io.EOF) {
+		return "", err
+	}
+	if err == nil && byteOrder(raw) == binary.LittleEndian {
+		raw = append(raw, 0) // the second half of the line end
+	}
+	text, err := Decode(raw)
+	return string(text), err
 }
 
 // Decode converts UTF-16 to UTF-8, removes byte order marks at the start of lines, and ends lines with LF. A CR alone

@@ -1,0 +1,5 @@
+// Package envfile parses files of environment variables, with one NAME=VALUE or NAME per line.
+//
+// Values are literal. Errors and notes give line numbers and no text, not even a name: a line of a private key looks
+// like one.
+package envfile

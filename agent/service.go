@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/client"
@@ -14,6 +15,9 @@ import (
 func (a *Agent) deployment() deploy.Options {
 	o := a.o.Deploy
 	o.Driver, o.Logger, o.Changed = a.o.Driver, a.o.Logger, a.reportDue.raise
+	if o.Uploads == nil {
+		o.Uploads, _ = a.o.Registry.(artifact.Uploads)
+	}
 	return o
 }
 

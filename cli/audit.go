@@ -38,7 +38,7 @@ func (a *app) auditCommand() *cobra.Command {
 		RunE:    func(c *cobra.Command, _ []string) error { return a.audit(c.Context(), flags) },
 	}
 	f := c.Flags()
-	f.StringVar(&flags.key, "key", "", "only entries of this access `KEY`, by its id")
+	f.StringVar(&flags.key, "key", "", "only entries of this access `KEY`, by id or name")
 	f.StringVar(&flags.action, "action", "", "only this `ACTION`, such as launchInstance")
 	f.StringVar(&flags.target, "target", "", "only entries about this `TARGET`, such as i-7")
 	f.BoolVar(&flags.refused, "refused", false, "only refused attempts")

@@ -50,7 +50,7 @@ func Main(ctx context.Context, args []string, std Std) int {
 	root := a.root()
 	root.SetArgs(args)
 	command, err := root.ExecuteContextC(ctx)
-	err = a.explainName(ctx, command, a.explain(err))
+	err = a.explain(err)
 	if status, ok := errors.AsType[exitStatus](err); ok {
 		return int(status)
 	}

@@ -88,7 +88,7 @@ func inOrder(placeholders []string, sources map[string]source) cobra.CompletionF
 				if from := sources[one]; from != nil {
 					var more []cobra.Completion
 					more, directive = from(c.Context(), c, prefix)
-					out = append(out, more...)
+					out = mergeSuggestions(out, more)
 				}
 			}
 		}
@@ -218,7 +218,8 @@ func (a *app) instanceIDs(ctx context.Context, c *cobra.Command, _ string) ([]co
 			return s == muster.Terminating || s == muster.Terminated
 		})
 	}
-	return offer(ctx, a, func(ctx context.Context, api *client.Client) iter.Seq2[*client.Instance, error] {
+	var names suggestedNames
+	ids, directive := offer(ctx, a, func(ctx context.Context, api *client.Client) iter.Seq2[*client.Instance, error] {
 		return api.AllInstances(ctx, filter)
 	}, func(i *client.Instance) cobra.Completion {
 		what := string(i.Status)
@@ -228,8 +229,12 @@ func (a *app) instanceIDs(ctx context.Context, c *cobra.Command, _ string) ([]co
 		if node := nodeOf(i); node != "" {
 			what += " on " + node
 		}
+		if i.Status != muster.Terminated && i.Status != muster.Terminating {
+			names.add(i.Name, string(i.ID))
+		}
 		return cobra.CompletionWithDesc(string(i.ID), oneLine(what))
 	})
+	return names.after(ids), directive
 }
 
 // serviceIDs suggests the services that the command accepts.
@@ -245,23 +250,33 @@ func (a *app) serviceIDs(ctx context.Context, c *cobra.Command, _ string) ([]cob
 			return s == muster.ServiceRemoving || s == muster.ServiceRemoved
 		})
 	}
-	return offer(ctx, a, func(ctx context.Context, api *client.Client) iter.Seq2[*client.Service, error] {
+	var names suggestedNames
+	ids, directive := offer(ctx, a, func(ctx context.Context, api *client.Client) iter.Seq2[*client.Service, error] {
 		return api.AllServices(ctx, filter)
 	}, func(s *client.Service) cobra.Completion {
+		if s.Status != muster.ServiceRemoving {
+			names.add(s.Name, string(s.ID))
+		}
 		return cobra.CompletionWithDesc(string(s.ID), oneLine(s.Name+", "+serviceState(s)+" in "+string(s.InstanceID)))
 	})
+	return names.after(ids), directive
 }
 
 // keyIDs suggests the access keys that the command accepts.
 func (a *app) keyIDs(ctx context.Context, c *cobra.Command, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	return offer(ctx, a, func(ctx context.Context, api *client.Client) iter.Seq2[*client.AccessKey, error] {
+	var names suggestedNames
+	ids, directive := offer(ctx, a, func(ctx context.Context, api *client.Client) iter.Seq2[*client.AccessKey, error] {
 		return api.AllAccessKeys(ctx)
 	}, func(k *client.AccessKey) cobra.Completion {
 		if k.Status != muster.KeyActive && c.Name() != "audit" {
 			return ""
 		}
+		if k.Status == muster.KeyActive {
+			names.add(k.Name, string(k.ID))
+		}
 		return cobra.CompletionWithDesc(string(k.ID), oneLine(k.Name+", "+string(k.Role)))
 	})
+	return names.after(ids), directive
 }
 
 func (a *app) tokenIDs(ctx context.Context, _ *cobra.Command, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {

@@ -16,7 +16,8 @@ import (
 const execLong = `Run a command in an instance, with the instance's limits and permissions. For a service,
 the command runs in the service's instance, as its user and in its directory, with its
 files first in PATH. The exit code is that of the command; 125 means that muster failed,
-126 that the command could not be run, and 127 that it was not found.
+126 that the command could not be run, and 127 that it was not found. A name that a
+service shares with its own instance means the service.
 
 If standard input and output are a terminal, the command gets a terminal too, and
 receives every key, including Ctrl-C. --tty and --tty=false override this. Without a
@@ -31,7 +32,7 @@ const execExamples = `  muster exec i-7 -- sh
   muster exec i-7 -u nobody -w /srv -e DB_PASSWORD -- ./migrate
   tar c . | muster exec i-7 -- tar x -C /srv
   muster exec i-7 -it -- top
-  muster exec svc-1 -- ./migrate`
+  muster exec bakery -- ./migrate`
 
 type execFlags struct {
 	user, dir  string
@@ -92,8 +93,9 @@ func targetAndCommand(c *cobra.Command, args []string) (id string, command []str
 // place returns the instance to run the command in. For a service, it fills in the service's user, directory and PATH
 // where the request has none.
 func place(ctx context.Context, api *client.Client, id string, request *muster.ExecRequest) (muster.InstanceID, error) {
-	if !isService(id) {
-		return muster.InstanceID(id), nil
+	id, err := serviceOrInstance(ctx, api, id)
+	if err != nil || !isService(id) {
+		return muster.InstanceID(id), err
 	}
 	s, err := api.Service(ctx, muster.ServiceID(id))
 	if err != nil {

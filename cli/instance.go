@@ -38,6 +38,8 @@ func (a *app) instanceCommand() *cobra.Command {
 	)
 }
 
+const anInstance = "an instance's id or name"
+
 // verb is a command that changes the state of one instance.
 type verb struct {
 	use, short string
@@ -49,7 +51,7 @@ type verb struct {
 func (a *app) verbCommand(v verb) *cobra.Command {
 	var w waitFlags
 	c := &cobra.Command{
-		Use: v.use + " INSTANCE", Aliases: v.also, Short: v.short, Args: exactly(1, "an instance's id, such as i-1"),
+		Use: v.use + " INSTANCE", Aliases: v.also, Short: v.short, Args: exactly(1, anInstance),
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := a.connect()
 			if err != nil {
@@ -167,7 +169,7 @@ func nodeOf(i *client.Instance) string {
 
 func (a *app) instanceShowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show INSTANCE", Short: "Show an instance", Args: exactly(1, "an instance's id, such as i-1"),
+		Use: "show INSTANCE", Short: "Show an instance", Args: exactly(1, anInstance),
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := a.connect()
 			if err != nil {

@@ -144,7 +144,7 @@ func scopeText(s muster.KeyScope) string {
 
 func (a *app) keyRevokeCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "revoke KEY", Short: "Revoke an access key", Args: exactly(1, "a key's id, such as k-1"),
+		Use: "revoke KEY", Short: "Revoke an access key", Args: exactly(1, "a key's id or name"),
 		Long: "Revoke an access key permanently. Its open connections are closed at once.",
 		RunE: func(c *cobra.Command, args []string) error {
 			api, err := a.connect()
@@ -172,7 +172,7 @@ func (a *app) keyRotateCommand() *cobra.Command {
 	var overlap time.Duration
 	c := &cobra.Command{
 		Use: "rotate KEY", Short: "Give an access key a new secret",
-		Long: keyRotateLong, Args: exactly(1, "a key's id, such as k-1"),
+		Long: keyRotateLong, Args: exactly(1, "a key's id or name"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.rotateKey(c.Context(), muster.KeyID(args[0]), overlap)
 		},
@@ -194,7 +194,7 @@ func (a *app) rotateKey(ctx context.Context, id muster.KeyID, overlap time.Durat
 	if err := a.writeSecret(rotated, rotated.AccessKey, rotated.Text); err != nil {
 		return err
 	}
-	return a.replaceOwn(id, rotated.Text)
+	return a.replaceOwn(rotated.AccessKey.ID, rotated.Text)
 }
 
 // replaceOwn saves a rotated key where this command found the old one.

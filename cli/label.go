@@ -54,7 +54,7 @@ func (a *app) instanceAdoptCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "adopt INSTANCE",
 		Short: "Manage an instance that is UNKNOWN (to remove it, use terminate)",
-		Args:  exactly(1, "an instance's id, such as i-1"),
+		Args:  exactly(1, anInstance),
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.withInstance(c.Context(), func(w io.Writer, i *client.Instance) { a.printInstances(w, []*client.Instance{i}) }, func(ctx context.Context, api *client.Client) (*client.Instance, error) {
 				return api.AdoptInstance(ctx, muster.InstanceID(args[0]))

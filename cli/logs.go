@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,7 +16,8 @@ import (
 
 const logsLong = `Print the console output of an instance, or the standard output and error of a service.
 The node keeps at least the last 256 KiB until the instance is terminated or the service
-removed, also after they have stopped.
+removed, also after they have stopped. If a service and its own instance share a name,
+muster logs NAME means the service, and muster instance logs NAME the instance.
 
 With --follow, new output is printed until the instance or service is removed, or until
 Ctrl-C. This continues across restarts and lost connections, without printing anything
@@ -27,7 +27,7 @@ On a terminal, control characters are replaced; --raw prints them unchanged. Wit
 json, each piece of output is one line of JSON; with -o yaml, one document.`
 
 const logsExamples = `  muster logs i-7
-  muster logs -f --tail 20 svc-1`
+  muster logs -f --tail 20 bakery`
 
 type logsFlags struct {
 	follow, raw bool
@@ -38,9 +38,9 @@ type logsFlags struct {
 // logsCommand returns the command for an INSTANCE, a SERVICE or both.
 func (a *app) logsCommand(of string) *cobra.Command {
 	var flags logsFlags
-	what := map[string]string{"INSTANCE": "an instance's id, such as i-1", "SERVICE": aService}[of]
+	what := map[string]string{"INSTANCE": anInstance, "SERVICE": aService}[of]
 	if what == "" {
-		what = "the id of an instance or a service, such as i-1"
+		what = "the id or name of an instance or a service"
 	}
 	c := &cobra.Command{
 		Use: "logs " + of, Short: "Print the output of an instance or a service", Long: logsLong, Example: logsExamples,
@@ -50,7 +50,7 @@ func (a *app) logsCommand(of string) *cobra.Command {
 			if c.Flags().Changed("tail") {
 				o.Tail = &flags.tail
 			}
-			return a.logs(c.Context(), logOf{args[0], of == "SERVICE" || isService(args[0])}, o, flags.raw)
+			return a.logs(c.Context(), logOf{args[0], of}, o, flags.raw)
 		},
 	}
 	f := c.Flags()
@@ -64,14 +64,17 @@ func (a *app) logsCommand(of string) *cobra.Command {
 
 // logOf identifies a log.
 type logOf struct {
-	id      string
-	service bool
+	id    string // or a name
+	kinds string // placeholder of the argument, such as SERVICE
 }
 
 // logs prints a log until its end, or until ctx ends.
 func (a *app) logs(ctx context.Context, of logOf, o client.LogOptions, raw bool) error {
 	api, err := a.connect()
 	if err != nil {
+		return err
+	}
+	if of.id, err = logID(ctx, api, of.kinds, of.id); err != nil {
 		return err
 	}
 	lost := false
@@ -110,10 +113,8 @@ func (a *app) logs(ctx context.Context, of logOf, o client.LogOptions, raw bool)
 	return err
 }
 
-func isService(id string) bool { return strings.HasPrefix(id, "svc-") }
-
 func readLogs(ctx context.Context, api *client.Client, of logOf, o client.LogOptions, each func(muster.LogPiece) error) error {
-	if of.service {
+	if isService(of.id) {
 		return api.ServiceLogs(ctx, muster.ServiceID(of.id), o, each)
 	}
 	return api.InstanceLogs(ctx, muster.InstanceID(of.id), o, each)

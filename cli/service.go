@@ -45,7 +45,7 @@ type serviceVerb struct {
 	call       func(*client.Client, context.Context, muster.ServiceID) (*client.Service, error)
 }
 
-const aService = "a service's id, such as svc-1"
+const aService = "a service's id or name"
 
 func (a *app) serviceVerbCommand(v serviceVerb) *cobra.Command {
 	var w waitFlags
@@ -254,6 +254,9 @@ func restartText(s *client.Service) string {
 	}
 	r := s.Restart
 	when := lowered([]muster.RestartWhen{r.When})[0]
+	if r.OnCheck {
+		when += " and when a check stays CRITICAL"
+	}
 	switch {
 	case r.When == muster.RestartNever:
 		return when

@@ -18,7 +18,7 @@ const whyLong = `Explain the status of an instance, a service or a node, and wha
 muster observed, the results of checks, why no node accepts an instance, and the last
 changes. For objects that no longer exist, it shows what the change log still contains.`
 
-const whyExamples = `  muster why svc-1
+const whyExamples = `  muster why bakery
   muster why i-7
   muster why web-1`
 
@@ -52,7 +52,7 @@ func (a *app) whyCommand() *cobra.Command {
 		Short:   "Explain why an object is not healthy or waits, and what to do",
 		Long:    whyLong,
 		Example: whyExamples,
-		Args:    exactly(1, "the id of an instance, a service or a node"),
+		Args:    exactly(1, "the id or name of an instance, a service or a node"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := muster.CheckID("id", args[0]); err != nil {
 				return err
@@ -70,8 +70,12 @@ func (a *app) whyCommand() *cobra.Command {
 	}
 }
 
-// why explains the object with this id.
+// why explains the object with this id or name.
 func why(ctx context.Context, api *client.Client, id string) (*answer, error) {
+	id, err := anyObject(ctx, api, id)
+	if err != nil {
+		return nil, err
+	}
 	w := &answer{ID: id, Because: []string{}, Advice: []string{}, Changes: []client.Change{}}
 	explain := w.node
 	switch {
@@ -80,7 +84,7 @@ func why(ctx context.Context, api *client.Client, id string) (*answer, error) {
 	case isInstance(id):
 		explain = w.instance
 	}
-	err := explain(ctx, api)
+	err = explain(ctx, api)
 	if muster.CodeOf(err) == muster.NotFound {
 		return w, w.gone(ctx, api, err)
 	}

@@ -20,7 +20,7 @@ type (
 	InstanceTypeInfo   = operations.InstanceTypeInfo
 )
 
-// Instance returns an instance. It returns NOT_FOUND if there is none with this id.
+// Instance returns an instance by id or name. NOT_FOUND: there is none; CONFLICT: several have the name.
 func (c *Client) Instance(ctx context.Context, id muster.InstanceID) (*Instance, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
 		answer, err := operations.InstanceByID(ctx, api, string(id))

@@ -19,7 +19,7 @@ type (
 	ServiceConnection = operations.ServiceConnection
 )
 
-// Service returns a service. It returns NOT_FOUND if there is none with this id.
+// Service returns a service by id or name. NOT_FOUND: there is none; CONFLICT: several have the name.
 func (c *Client) Service(ctx context.Context, id muster.ServiceID) (*Service, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
 		answer, err := operations.ServiceByID(ctx, api, string(id))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/internal/naming"
 )
 
 // PendingBecause returns the reasons why nodes cannot run a waiting instance, for up to 100 nodes. It is nil if the
@@ -28,12 +29,17 @@ func (c *Client) PendingBecause(ctx context.Context, id muster.InstanceID) ([]mu
 // no longer exists; use Changes in that case.
 func (c *Client) NewestChanges(ctx context.Context, id string, first int) ([]Change, error) {
 	answer, err := repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.ListNewestChangesResponse, error) {
-		return operations.ListNewestChanges(ctx, api, id, first)
+		answer, err := operations.ListNewestChanges(ctx, api, id, first)
+		if answer != nil && answer.Node != nil && !naming.IsInstanceID(id) && !naming.IsServiceID(id) {
+			// The id of a node wins over instances and services of that name, even if these are ambiguous.
+			return &operations.ListNewestChangesResponse{Node: answer.Node}, nil
+		}
+		return answer, err
 	})
 	switch {
 	case err != nil:
 		return nil, err
-	case answer.Instance != nil:
+	case answer.Instance != nil && (answer.Service == nil || naming.IsInstanceID(id)):
 		return answer.Instance.Changes, nil
 	case answer.Service != nil:
 		return answer.Service.Changes, nil

@@ -11,7 +11,7 @@ func (r *queryResolver) Instance(ctx context.Context, id string) (*muster.Instan
 	if err := muster.CheckID("id", id); err != nil {
 		return nil, err
 	}
-	return r.registry.Seen(ctx).Instance(muster.InstanceID(id)), nil
+	return r.registry.Seen(ctx).FindInstance(id)
 }
 
 func (r *queryResolver) Instances(ctx context.Context, filter *muster.InstanceFilter, first *int, after *string) (*muster.InstanceConnection, error) {

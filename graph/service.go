@@ -12,7 +12,7 @@ func (r *queryResolver) Service(ctx context.Context, id string) (*muster.Service
 	if err := muster.CheckID("id", id); err != nil {
 		return nil, err
 	}
-	return r.registry.Seen(ctx).Service(muster.ServiceID(id)), nil
+	return r.registry.Seen(ctx).FindService(id)
 }
 
 func (r *queryResolver) Services(ctx context.Context, filter *muster.ServiceFilter, first *int, after *string) (*muster.ServiceConnection, error) {

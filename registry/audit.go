@@ -157,16 +157,13 @@ func (r *Registry) Audit(ctx context.Context, f *muster.AuditFilter, page muster
 	if err != nil {
 		return nil, err
 	}
-	after, err := parseEdge(page.After)
+	after, err := parseEdge(page.After, isAuditKey)
 	if err != nil {
 		return nil, err
 	}
-	before := int64(0)
-	if after != "" {
-		if before, err = strconv.ParseInt(after, 10, 64); err != nil || before < 1 {
-			return nil, muster.InvalidField("after",
-				"it is not a cursor of this list; pass the cursor of an edge unchanged")
-		}
+	before, _ := strconv.ParseInt(after, 10, 64) // 0 without a cursor
+	if f, err = r.withKeyID(f); err != nil {
+		return nil, err
 	}
 	r.flushRefusals(ctx)
 	entries, err := r.History.AuditBefore(ctx, f, before, limit+1)

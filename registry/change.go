@@ -8,7 +8,7 @@ import (
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-// Changes returns a page of the change log after a cursor, or from the oldest retained change. With an object id, it
+// Changes returns a page of the change log after a cursor, or from the oldest retained change. With an id or name, it
 // returns only the changes of that object.
 func (r *Registry) Changes(ctx context.Context, since *muster.Cursor, objectID *string, first *int) (*muster.ChangeConnection, error) {
 	limit, err := muster.PageInput{First: first}.Limit()
@@ -22,6 +22,16 @@ func (r *Registry) Changes(ctx context.Context, since *muster.Cursor, objectID *
 			return nil, err
 		}
 		after = at.Revision
+	}
+	if objectID != nil {
+		if err := muster.CheckID("objectId", *objectID); err != nil {
+			return nil, err
+		}
+		id, err := loggedID(r.Seen(ctx).view(), *objectID)
+		if err != nil {
+			return nil, err
+		}
+		objectID = &id
 	}
 	changes, err := r.seenChanges(ctx, objectID, after, limit+1)
 	if err != nil {
@@ -62,10 +72,7 @@ func (r *Registry) changesAfter(ctx context.Context, objectID *string, after int
 	if objectID == nil {
 		return r.History.ChangesAfter(ctx, after, limit)
 	}
-	if err := muster.CheckID("objectId", *objectID); err != nil {
-		return nil, err
-	}
-	return r.History.ChangesOfAfter(ctx, changed(r.View(), *objectID), after, limit)
+	return r.History.ChangesOfAfter(ctx, *objectID, after, limit)
 }
 
 // changed returns the id under which the log has an object. For a node that is its uid, also after it was pruned or
@@ -136,11 +143,15 @@ func (r *Registry) WatchInstances(ctx context.Context, f *muster.InstanceFilter,
 // reported; changes of a service's instance or node are events of those objects.
 func (r *Registry) WatchServices(ctx context.Context, f *muster.ServiceFilter, q watch.Request) (<-chan *muster.Event, error) {
 	seen := r.Seen(ctx)
-	if _, err := serviceMatcher(seen.view(), f); err != nil {
+	resolved, err := withInstanceID(seen.view(), f)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := serviceMatcher(seen.view(), resolved); err != nil {
 		return nil, err
 	}
 	matches := func(v View) func(*muster.Service) bool {
-		m, err := serviceMatcher(v, f)
+		m, err := serviceMatcher(v, resolved)
 		if err != nil {
 			return func(*muster.Service) bool { return false }
 		}
@@ -151,6 +162,10 @@ func (r *Registry) WatchServices(ctx context.Context, f *muster.ServiceFilter, q
 		Snapshot: seen.snapshot(func(v View) []state.Walk {
 			return []state.Walk{v.WalkServices(matches(v))}
 		}),
+		Stale: func() bool {
+			now, err := withInstanceID(seen.view(), f)
+			return err != nil || f != nil && f.InstanceID != nil && *now.InstanceID != *resolved.InstanceID
+		},
 	}, q)
 }
 
@@ -162,7 +177,14 @@ func (r *Registry) WatchHealth(ctx context.Context, f *muster.HealthFilter, q wa
 	if err != nil {
 		return nil, err
 	}
-	return r.Hub.Serve(ctx, watch.Spec{Match: seen.matched(h.match), Snapshot: seen.snapshot(h.present)}, q)
+	return r.Hub.Serve(ctx, watch.Spec{
+		Match:    seen.matched(h.match),
+		Snapshot: seen.snapshot(h.present),
+		Stale: func() bool {
+			now, err := seen.health(f)
+			return err != nil || now.instance != h.instance || now.service != h.service
+		},
+	}, q)
 }
 
 // matched drops the changes that are outside of the caller's scope.

@@ -19,6 +19,7 @@ type Deps struct {
 	Certificates Certificates // nil: no TLS
 	Feed         Feed         // nil: entries of the discovery feed are stored but not published
 	Backups      Backups      // nil: no backups
+	Uploads      Uploads      // nil: the uploads that services name are not checked
 	// KeysChanged is called after changes that may have revoked or limited keys or tokens. It must not block. It may be
 	// nil.
 	KeysChanged func()

@@ -18,6 +18,10 @@ func (r *Registry) Exec(ctx context.Context, id muster.InstanceID, request muste
 		return "", err
 	}
 	v := r.Seen(ctx).view()
+	id, err := instanceID(v, id)
+	if err != nil {
+		return "", err
+	}
 	i := v.Instance(id)
 	switch {
 	case i == nil:
@@ -29,7 +33,7 @@ func (r *Registry) Exec(ctx context.Context, id muster.InstanceID, request muste
 	}
 	request.Machine, request.Env = i.Machine, orEmpty(request.Env)
 	p := muster.PrincipalOf(ctx)
-	_, err := r.commits.Submit(ctx, p.Actor(), r.admitting(p, func(_ View, w *Writes) error {
+	_, err = r.commits.Submit(ctx, p.Actor(), r.admitting(p, func(_ View, w *Writes) error {
 		e := r.entry(p)
 		e.Target, e.Outcome, e.Reason = string(id), muster.AuditDone, muster.Printable(muster.Redacted(request.Line()), muster.MaxReasonBytes)
 		w.Audit(e)

@@ -16,16 +16,16 @@ func (r *Registry) Images(page muster.PageInput) (*muster.ImageConnection, error
 	if err != nil {
 		return nil, err
 	}
-	after, err := parseEdge(page.After)
+	after, err := parseNamedEdge(page.After, imageEdge, func(name string) bool { return r.Image(name) != nil })
 	if err != nil {
 		return nil, err
 	}
 	v := r.View()
 	images, info := take(state.Where(v.ImagesFrom(after), func(i *muster.Image) bool { return i.Name != after }),
-		limit, after, func(i *muster.Image) string { return i.Name })
+		limit, after, func(i *muster.Image) string { return imageEdge + i.Name })
 	c := &muster.ImageConnection{Edges: make([]*muster.ImageEdge, 0, len(images)), PageInfo: info, Count: func() int { return count(v.Images()) }}
 	for _, i := range images {
-		c.Edges = append(c.Edges, &muster.ImageEdge{Cursor: edge(i.Name), Node: i})
+		c.Edges = append(c.Edges, &muster.ImageEdge{Cursor: edge(imageEdge + i.Name), Node: i})
 	}
 	return c, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/naming"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -19,7 +20,7 @@ func (s Seen) Instances(f *muster.InstanceFilter, page muster.PageInput) (*muste
 	if err != nil {
 		return nil, err
 	}
-	after, err := parseEdge(page.After)
+	after, err := parseEdge(page.After, naming.IsInstanceID)
 	if err != nil {
 		return nil, err
 	}
@@ -35,6 +36,9 @@ func (s Seen) Instances(f *muster.InstanceFilter, page muster.PageInput) (*muste
 	from, all := v.InstancesFrom(id), v.Instances()
 	if f != nil && f.NodeUID != "" {
 		all = v.InstancesOn(f.NodeUID)
+		from = all
+	} else if f != nil && f.Name != nil && !naming.IsInstanceID(*f.Name) {
+		all = v.InstancesNamed(*f.Name)
 		from = all
 	}
 	instances, info := take(state.Where(from, func(i *muster.Instance) bool { return past(i) && f.Matches(i) }),
@@ -339,11 +343,14 @@ func (r *Registry) changeInstance(ctx context.Context, id muster.InstanceID, cha
 	var out *muster.Instance
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
+		id, err := instanceID(v, id)
+		if err != nil {
+			return err
+		}
 		i := v.Instance(id)
 		if i == nil {
 			return noInstance(id)
 		}
-		var err error
 		out, err = change(v, w, i)
 		return err
 	})

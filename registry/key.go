@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/naming"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -15,7 +16,7 @@ func (r *Registry) AccessKeys(page muster.PageInput) (*muster.AccessKeyConnectio
 	if err != nil {
 		return nil, err
 	}
-	after, err := parseEdge(page.After)
+	after, err := parseEdge(page.After, naming.IsKeyID)
 	if err != nil {
 		return nil, err
 	}
@@ -163,11 +164,14 @@ func (r *Registry) changeKey(ctx context.Context, id muster.KeyID, change func(V
 	}
 	var out *muster.AccessKey
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
+		id, err := r.keyID(v, id)
+		if err != nil {
+			return err
+		}
 		k := v.Key(id)
 		if k == nil {
 			return muster.Errorf(muster.NotFound, "there is no key %q: see the list of keys", id)
 		}
-		var err error
 		out, err = change(v, w, k)
 		return err
 	})

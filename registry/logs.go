@@ -65,7 +65,10 @@ func (r *Registry) InstanceLogs(ctx context.Context, in muster.InstanceLogsInput
 	if err != nil {
 		return err
 	}
-	i := r.Seen(ctx).Instance(in.ID)
+	i, err := r.Seen(ctx).FindInstance(string(in.ID))
+	if err != nil {
+		return err
+	}
 	if i == nil || i.Status == muster.Terminated {
 		return muster.Errorf(muster.NotFound,
 			"there is no instance %q, or it was terminated and its log deleted: see the list of instances", in.ID)
@@ -75,6 +78,7 @@ func (r *Registry) InstanceLogs(ctx context.Context, in muster.InstanceLogsInput
 			"%s is a position in the log of a later start of %s than the last one, %d: omit it",
 			after, i.ID, i.Generation)
 	}
+	in.ID = i.ID
 	return r.readLog(ctx, &logReader{in: in, yield: yield}, after)
 }
 
@@ -84,7 +88,10 @@ func (r *Registry) ServiceLogs(ctx context.Context, id muster.ServiceID, in must
 	if err := muster.CheckID("id", string(id)); err != nil {
 		return err
 	}
-	s := r.Seen(ctx).Service(id)
+	s, err := r.Seen(ctx).FindService(string(id))
+	if err != nil {
+		return err
+	}
 	if s == nil || s.Gone() {
 		return muster.Errorf(muster.NotFound,
 			"there is no service %q, or it was removed and its log deleted: see the list of services", id)
@@ -94,7 +101,7 @@ func (r *Registry) ServiceLogs(ctx context.Context, id muster.ServiceID, in must
 	if err != nil {
 		return err
 	}
-	return r.readLog(ctx, &logReader{in: in, service: id, yield: yield}, after)
+	return r.readLog(ctx, &logReader{in: in, service: s.ID, yield: yield}, after)
 }
 
 // readLog reads a log if the limits on open log streams permit it.

@@ -83,12 +83,20 @@ func (s Seen) health(f *muster.HealthFilter) (*healthScope, error) {
 		return nil, err
 	}
 	if f.InstanceID != nil {
-		if h.instance = *f.InstanceID; v.Instance(h.instance) == nil {
-			return nil, noInstance(h.instance)
+		i, err := s.FindInstance(string(*f.InstanceID))
+		if err != nil {
+			return nil, err
 		}
+		if i == nil {
+			return nil, noInstance(*f.InstanceID)
+		}
+		h.instance = i.ID
 	}
 	if f.ServiceID != nil {
-		o := v.Service(*f.ServiceID)
+		o, err := s.FindService(string(*f.ServiceID))
+		if err != nil {
+			return nil, err
+		}
 		if o == nil {
 			return nil, noService(*f.ServiceID)
 		}

@@ -18,17 +18,17 @@ func (s Seen) Nodes(f *muster.NodeFilter, page muster.PageInput) (*muster.NodeCo
 	if err != nil {
 		return nil, err
 	}
-	after, err := parseEdge(page.After)
+	after, err := parseNamedEdge(page.After, nodeEdge, func(id string) bool { return s.Node(id) != nil })
 	if err != nil {
 		return nil, err
 	}
 	v := s.view()
 	matches := func(n *muster.Node) bool { return n.Live() && v.Scope.SeesNode(n) && f.Matches(n) }
 	nodes, info := take(state.Where(v.NodesFrom(muster.NodeID(after)), func(n *muster.Node) bool { return string(n.ID) != after && matches(n) }), limit, after,
-		func(n *muster.Node) string { return string(n.ID) })
+		func(n *muster.Node) string { return nodeEdge + string(n.ID) })
 	c := &muster.NodeConnection{Edges: make([]*muster.NodeEdge, 0, len(nodes)), PageInfo: info, Count: func() int { return count(state.Where(v.Nodes(), matches)) }}
 	for _, n := range nodes {
-		c.Edges = append(c.Edges, &muster.NodeEdge{Cursor: edge(string(n.ID)), Node: n})
+		c.Edges = append(c.Edges, &muster.NodeEdge{Cursor: edge(nodeEdge + string(n.ID)), Node: n})
 	}
 	return c, nil
 }

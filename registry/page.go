@@ -3,6 +3,8 @@ package registry
 import (
 	"encoding/base64"
 	"iter"
+	"strconv"
+	"strings"
 
 	"github.com/muster-cloud/muster"
 )
@@ -10,15 +12,42 @@ import (
 // edge returns the cursor of a list element with this sort key.
 func edge(key string) string { return base64.RawURLEncoding.EncodeToString([]byte(key)) }
 
-func parseEdge(s *string) (string, error) {
+// parseEdge returns the sort key in a cursor, or "" without one. INVALID: ofList does not accept the key.
+func parseEdge(s *string, ofList func(key string) bool) (string, error) {
 	if s == nil {
 		return "", nil
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(*s)
-	if err != nil || len(b) == 0 || len(b) > 2*muster.MaxNameBytes {
+	if err != nil || len(b) == 0 || len(b) > 2*muster.MaxNameBytes || !ofList(string(b)) {
 		return "", muster.InvalidField("after", "it is not a cursor of this list; pass the cursor of an edge unchanged")
 	}
 	return string(b), nil
+}
+
+// The prefixes of keys in lists that are sorted by name. The keys of all other lists differ by their form.
+const (
+	nodeEdge  = "node:"
+	imageEdge = "image:"
+)
+
+// parseNamedEdge returns the name in a cursor with this prefix. Earlier versions wrote no prefix; their cursors are
+// valid if the object exists.
+func parseNamedEdge(s *string, prefix string, exists func(name string) bool) (string, error) {
+	key, err := parseEdge(s, func(key string) bool {
+		name, prefixed := strings.CutPrefix(key, prefix)
+		return muster.CheckName("after", name) == nil && (prefixed || exists(name))
+	})
+	return strings.TrimPrefix(key, prefix), err
+}
+
+func isVolumeKey(key string) bool {
+	name, node, _ := strings.Cut(key, "/")
+	return muster.CheckName("after", name) == nil && muster.CheckName("after", node) == nil
+}
+
+func isAuditKey(key string) bool {
+	n, err := strconv.ParseInt(key, 10, 64)
+	return err == nil && n > 0
 }
 
 // take returns the first page of `all`, with at most limit elements. `after` is the key that the previous page ended

@@ -23,7 +23,11 @@ func (r *Registry) DeployService(ctx context.Context, in muster.DeployServiceInp
 		return nil, 0, muster.InvalidField("nodeId",
 			"a key that is limited to some nodes cannot queue an instance for any node; specify a node, or omit queue")
 	}
+	noUpload := r.retainUpload(in.DeployURL)
 	return r.createService(ctx, in.RequestID, in, func(v View, w *Writes) (*muster.Service, error) {
+		if noUpload != nil { // only here, because a repeated requestId needs no upload
+			return nil, noUpload
+		}
 		s := r.deployed(v, &in)
 		if in.InstanceID != nil {
 			i, err := hosting(v, *in.InstanceID, s)
@@ -139,6 +143,10 @@ func (r *Registry) deployed(v View, in *muster.DeployServiceInput) *muster.Servi
 
 // hosting returns the instance for a new service, or the reason why the service cannot be deployed there.
 func hosting(v View, id muster.InstanceID, s *muster.Service) (*muster.Instance, error) {
+	id, err := instanceID(v, id)
+	if err != nil {
+		return nil, err
+	}
 	i := v.Instance(id)
 	if i == nil {
 		return nil, noInstance(id)
@@ -166,7 +174,7 @@ func hosting(v View, id muster.InstanceID, s *muster.Service) (*muster.Instance,
 			continue
 		}
 		live++
-		if other.Name == s.Name {
+		if other.Name == s.Name && other.Status != muster.ServiceRemoving {
 			return nil, muster.Errorf(muster.AlreadyExists,
 				"instance %s already has a service named %s, %s: choose another name, or remove that service",
 				id, s.Name, other.ID)
@@ -346,11 +354,14 @@ func (r *Registry) changeService(ctx context.Context, id muster.ServiceID, chang
 	var out *muster.Service
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
+		id, err := serviceID(v, id)
+		if err != nil {
+			return err
+		}
 		s := v.Service(id)
 		if s == nil || s.Gone() {
 			return noService(id)
 		}
-		var err error
 		out, err = change(v, w, s)
 		return err
 	})

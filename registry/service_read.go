@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/naming"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -19,11 +20,14 @@ func (s Seen) Services(f *muster.ServiceFilter, page muster.PageInput) (*muster.
 	if err != nil {
 		return nil, err
 	}
-	after, err := parseEdge(page.After)
+	after, err := parseEdge(page.After, naming.IsServiceID)
 	if err != nil {
 		return nil, err
 	}
 	v := s.view()
+	if f, err = withInstanceID(v, f); err != nil {
+		return nil, err
+	}
 	matches, err := serviceMatcher(v, f)
 	if err != nil {
 		return nil, err
@@ -31,6 +35,8 @@ func (s Seen) Services(f *muster.ServiceFilter, page muster.PageInput) (*muster.
 	all := v.Services()
 	if f != nil && f.InstanceID != nil {
 		all = state.Where(slices.Values(v.ServicesOf(*f.InstanceID)), v.SeesService)
+	} else if f != nil && f.Name != nil {
+		all = v.ServicesNamed(*f.Name)
 	}
 	past := func(o *muster.Service) bool {
 		return after == "" || state.SequenceNumber(string(o.ID)) > state.SequenceNumber(after)

@@ -226,16 +226,16 @@ func (o *outputs) onto(s *muster.Service) []muster.CheckResult {
 
 // reportable returns the service if the caller may report its TTL checks, otherwise nil. For a REGISTRAR, the key's
 // scope must contain the service.
-func reportable(v View, ctx context.Context, id muster.ServiceID) *muster.Service {
+func (r *Registry) reportable(ctx context.Context, idOrName string) (*muster.Service, error) {
 	p := muster.PrincipalOf(ctx)
 	if p.Role != muster.Registrar {
-		v.Scope = state.ScopeOf(ctx)
-		return v.Service(id)
+		return r.Seen(ctx).FindService(idOrName)
 	}
-	if s := v.Service(id); s != nil && p.Scope.HasService(s.Name) {
-		return s
+	s, err := Seen{r: r}.FindService(idOrName)
+	if s != nil && p.Scope.HasService(s.Name) || s == nil && p.Scope.HasService(idOrName) {
+		return s, err
 	}
-	return nil
+	return nil, nil
 }
 
 // ReportCheck forwards the result of a service's own TTL check to its agent. UNAVAILABLE: the agent is not connected;
@@ -244,8 +244,11 @@ func (r *Registry) ReportCheck(ctx context.Context, in muster.ReportCheckInput) 
 	if err := in.Validate(); err != nil {
 		return nil, err
 	}
+	s, err := r.reportable(ctx, string(in.ServiceID))
+	if err != nil {
+		return nil, err
+	}
 	v := r.View()
-	s := reportable(v, ctx, in.ServiceID)
 	if s == nil || s.Gone() {
 		return nil, noService(in.ServiceID)
 	}

@@ -34,7 +34,7 @@ func (s Seen) Volumes(nodeID *string, page muster.PageInput) (*muster.VolumeConn
 	if err != nil {
 		return nil, err
 	}
-	after, err := parseEdge(page.After)
+	after, err := parseEdge(page.After, isVolumeKey)
 	if err != nil {
 		return nil, err
 	}

@@ -72,6 +72,9 @@ func (s *Server) copyInto(ctx context.Context, b *snapshot, images bool) error {
 	if err := b.add(AdminKeyFile(s.options.DataDir)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
+	if err := s.addUploads(b, state.Services); err != nil {
+		return err
+	}
 	return b.addImages(filepath.Join(s.options.DataDir, imagesDir), state, images)
 }
 
@@ -134,8 +137,8 @@ func (b *snapshot) write(ctx context.Context, to io.Writer) error {
 			return err
 		}
 		name := filepath.Base(f.Name())
-		if filepath.Base(filepath.Dir(f.Name())) == imagesDir {
-			name = imagesDir + "/" + name
+		if dir := filepath.Dir(f.Name()); dir != b.dir && name != adminKeyFile {
+			name = filepath.Base(dir) + "/" + name
 		}
 		if err := w.Add(name, info.Size(), &cancelable{ctx, f}); err != nil {
 			w.Abort()
@@ -168,7 +171,7 @@ func (s *Server) getBackup() http.Handler {
 		b, err := s.snapshotFor(r)
 		if err != nil {
 			s.registry.AuditRefused(by, err)
-			s.refuseImage(w, err)
+			s.refuseTransfer(w, err)
 			return
 		}
 		defer func() { _ = b.close() }()

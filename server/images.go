@@ -47,12 +47,12 @@ func (s *Server) putImage() http.Handler {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(imageStall))
 		if err != nil {
 			s.registry.AuditRefused(muster.PrincipalOf(r.Context()), err)
-			s.refuseImage(w, err)
+			s.refuseTransfer(w, err)
 			return
 		}
 		body, err := json.Marshal(image)
 		if err != nil {
-			s.refuseImage(w, err)
+			s.refuseTransfer(w, err)
 			return
 		}
 		w.Header().Set("Content-Type", "application/json; charset=utf-8")
@@ -69,7 +69,7 @@ func (s *Server) importImage(ctx context.Context, w http.ResponseWriter, r *http
 		return nil, err
 	}
 	began := time.Now()
-	body := &upload{s: s, by: muster.PrincipalOf(ctx), from: r.Body, control: http.NewResponseController(w), sum: sha256.New()}
+	body := &incoming{s: s, by: muster.PrincipalOf(ctx), from: r.Body, control: http.NewResponseController(w), sum: sha256.New()}
 	defer body.watch()()
 	kept, err := s.images.Import(ctx, body, func() error { return body.check(r) })
 	if err != nil {
@@ -86,8 +86,9 @@ func (s *Server) importImage(ctx context.Context, w http.ResponseWriter, r *http
 	return image, err
 }
 
-// upload reads the body of an import and computes its checksum. It ends when the client's access key becomes invalid.
-type upload struct {
+// incoming reads the body of an import or upload and computes its checksum. It ends when the client's access key
+// becomes invalid.
+type incoming struct {
 	s       *Server
 	by      muster.Principal
 	from    io.Reader
@@ -95,7 +96,7 @@ type upload struct {
 	sum     hash.Hash
 }
 
-func (u *upload) Read(p []byte) (int, error) {
+func (u *incoming) Read(p []byte) (int, error) {
 	if err := u.control.SetReadDeadline(time.Now().Add(uploadSilence)); err != nil {
 		return 0, err
 	}
@@ -107,15 +108,15 @@ func (u *upload) Read(p []byte) (int, error) {
 	if timedOut := errors.Is(err, os.ErrDeadlineExceeded); timedOut && u.refused() != nil {
 		return n, u.refused()
 	} else if timedOut {
-		return n, muster.Errorf(muster.Invalid, "no data was received for %s: import the archive again", uploadSilence)
+		return n, muster.Errorf(muster.Invalid, "no data was received for %s: send the file again", uploadSilence)
 	}
 	return n, err
 }
 
 // refused returns the reason why the upload must end, or nil.
-func (u *upload) refused() error {
+func (u *incoming) refused() error {
 	if u.s.stopping.Load() {
-		return muster.Errorf(muster.Unavailable, "the server is stopping: retry the import in a moment")
+		return muster.Errorf(muster.Unavailable, "the server is stopping: retry in a moment")
 	}
 	if !u.s.registry.Admitted(u.by) {
 		return errCallerExpelled
@@ -124,7 +125,7 @@ func (u *upload) refused() error {
 }
 
 // watch interrupts a blocked Read when the upload must end. Call stop at the end of the upload.
-func (u *upload) watch() (stop func()) {
+func (u *incoming) watch() (stop func()) {
 	var watching sync.WaitGroup
 	done := make(chan struct{})
 	watching.Go(func() {
@@ -145,7 +146,7 @@ func (u *upload) watch() (stop func()) {
 }
 
 // check compares the checksum of the body with Content-Digest, if that is present.
-func (u *upload) check(r *http.Request) error {
+func (u *incoming) check(r *http.Request) error {
 	said := r.Trailer.Get("Content-Digest")
 	if said == "" {
 		said = r.Header.Get("Content-Digest")
@@ -157,16 +158,16 @@ func (u *upload) check(r *http.Request) error {
 	want, err := base64.StdEncoding.DecodeString(strings.TrimSuffix(digest, ":"))
 	if err != nil || !bytes.Equal(want, u.sum.Sum(nil)) {
 		return muster.Errorf(muster.Invalid,
-			"the archive was damaged in transit: its checksum is %x; import it again", u.sum.Sum(nil))
+			"the archive was damaged in transit: its checksum is %x; send it again", u.sum.Sum(nil))
 	}
 	return nil
 }
 
-// refuseImage responds with an error. Internal errors are logged and replaced with a general message.
-func (s *Server) refuseImage(w http.ResponseWriter, err error) {
+// refuseTransfer responds with an error. Internal errors are logged and replaced with a general message.
+func (s *Server) refuseTransfer(w http.ResponseWriter, err error) {
 	known, ok := errors.AsType[*muster.Error](err)
 	if !ok {
-		s.log.Error("a request about an image failed", "err", err)
+		s.log.Error("the transfer of a file failed", "err", err)
 		known = muster.Errorf(muster.Internal, "internal error: see the server's log")
 	}
 	w.Header().Set("Connection", "close") // do not read the rest of an upload
@@ -183,16 +184,16 @@ func (s *Server) getImage() http.Handler {
 		digest := r.PathValue("digest")
 		f, err := s.images.Open(digest)
 		if err != nil {
-			s.refuseImage(w, err)
+			s.refuseTransfer(w, err)
 			return
 		}
 		defer f.Close()
+		w.Header().Set("Content-Type", "application/zstd")
 		s.send(w, r, f, digest)
 	})
 }
 
 func (s *Server) send(w http.ResponseWriter, r *http.Request, f *os.File, digest string) {
-	w.Header().Set("Content-Type", "application/zstd")
 	w.Header().Set("ETag", `"`+digest+`"`)
 	http.ServeContent(&download{ResponseWriter: w, s: s, by: muster.PrincipalOf(r.Context()), control: http.NewResponseController(w)}, r, "", time.Time{}, f)
 }
@@ -219,12 +220,13 @@ func (d *download) Write(p []byte) (int, error) {
 	return d.ResponseWriter.Write(p)
 }
 
-// sweepImages periodically deletes archives that no image and no instance needs.
-func (s *Server) sweepImages(ctx context.Context) error {
+// sweepFiles periodically deletes archives that no image and no instance needs, and unused uploads.
+func (s *Server) sweepFiles(ctx context.Context) error {
 	tick := time.NewTicker(imageSweep)
 	defer tick.Stop()
 	for {
 		if s.registry.Ready() == nil {
+			s.sweepUploads(ctx)
 			removed, err := s.images.Sweep(s.registry.ImageDigests)
 			if err != nil {
 				s.log.Warn("an unused archive could not be deleted; retrying", "err", err)

@@ -8,6 +8,7 @@ import (
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/upload"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/images"
 	"github.com/muster-cloud/muster/registry/liveness"
@@ -63,7 +64,8 @@ type Options struct {
 	FlushInterval time.Duration // interval of storing the last heartbeats and compacting the change log; default: 1 min
 
 	Images       archive.Limits // limits of imported images; see archive.Limits
-	ImageReserve int64          // free disk space that an import must leave, in bytes; default: 256 MiB
+	ImageReserve int64          // free disk space that imports and uploads must leave, in bytes; default: 256 MiB
+	MaxUpload    int64          // size of an upload for a service, in bytes; default: 1 GiB
 
 	Feed   FeedOptions   // discovery feed
 	Backup BackupOptions // scheduled backups
@@ -140,6 +142,7 @@ func (o Options) withDefaults() Options {
 	orNumber(&o.OperationTime, 30*time.Second)
 	orNumber(&o.PingInterval, 20*time.Second)
 	orNumber(&o.ImageReserve, images.DefaultReserve)
+	orNumber(&o.MaxUpload, upload.DefaultLimit)
 	o.Images = o.Images.WithDefaults()
 	o.Limits = o.Limits.WithDefaults()
 	if !o.InstanceNetwork.IsValid() {
@@ -228,6 +231,7 @@ func (o Options) numbers() []number {
 		{"max-image-size", float64(o.Images.Unpacked)},
 		{"max-image-entries", float64(o.Images.Entries)},
 		{"max-image-ratio", float64(o.Images.Ratio)},
+		{"max-upload", float64(o.MaxUpload)},
 		{"image-reserve", float64(o.ImageReserve)},
 		{"max-body", float64(o.Limits.Body)},
 		{"max-agent-body", float64(o.Limits.AgentBody)},

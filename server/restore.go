@@ -39,7 +39,11 @@ func RestoreBackup(ctx context.Context, from io.Reader, dir string) (*backup.Man
 		return nil, err
 	}
 	staged := filepath.Join(dir, restoreDir)
-	if err := os.MkdirAll(filepath.Join(staged, imagesDir), 0o700); err != nil {
+	err = os.MkdirAll(filepath.Join(staged, imagesDir), 0o700)
+	if err == nil {
+		err = os.Mkdir(filepath.Join(staged, uploadsDir), 0o700)
+	}
+	if err != nil {
 		return nil, muster.Errorf(muster.Invalid,
 			"the data directory cannot be written: %w; let this user write to it, or give another --data-dir", err)
 	}
@@ -69,7 +73,7 @@ func clearRestore(dir string) error {
 		}
 	}
 	if slices.Contains(names, restoreDir) && !slices.Contains(names, store.FileName) {
-		for _, name := range []string{adminKeyFile, imagesDir, restoreDir} {
+		for _, name := range []string{adminKeyFile, imagesDir, uploadsDir, restoreDir} {
 			if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 				return muster.Errorf(muster.Invalid, "the files of an interrupted restore cannot be deleted: %w", err)
 			}
@@ -120,7 +124,7 @@ func publishRestored(staged, dir string) error {
 	if err := sameOwner(staged, dir); err != nil {
 		return err
 	}
-	for _, name := range []string{adminKeyFile, imagesDir, store.FileName} {
+	for _, name := range []string{adminKeyFile, imagesDir, uploadsDir, store.FileName} {
 		err := os.Rename(filepath.Join(staged, name), filepath.Join(dir, name))
 		if err != nil && (name == store.FileName || !errors.Is(err, os.ErrNotExist)) {
 			return err

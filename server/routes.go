@@ -24,6 +24,8 @@ func (s *Server) routes() []route {
 		{"POST /sign-out", muster.ForAnyKey, s.signOut()},
 		{"PUT /images/{name}", muster.ForOperator, s.putImage()},
 		{"GET /images/blobs/{digest}", muster.ForNode, s.getImage()},
+		{"PUT /uploads/{name}", muster.ForOperator, s.putUpload()},
+		{"GET /uploads/{sha256}", muster.ForNode, s.getUpload()},
 		{"GET /backup", muster.ForAdmin, s.getBackup()},
 		{"GET /exec/{instance}", muster.ForOperator, s.exec()},
 		{"GET /exec/sessions/{session}", muster.ForNode, s.execAgent()},
@@ -43,6 +45,8 @@ func (r route) action() string {
 	switch r.pattern {
 	case "PUT /images/{name}":
 		return "importImage"
+	case "PUT /uploads/{name}":
+		return "upload"
 	case "GET /backup":
 		return "createBackup"
 	case "GET /exec/{instance}":

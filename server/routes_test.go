@@ -34,6 +34,8 @@ func ways() map[string]way {
 		"POST /sign-out":               {open: strings.Replace(everybody, joining, "", 1), method: "POST", path: "/sign-out"},
 		"PUT /images/{name}":           {open: admin + operator, method: "PUT", path: "/images/x", body: "no archive"},
 		"GET /images/blobs/{digest}":   {open: admin + node, method: "GET", path: "/images/blobs/sha256:" + strings.Repeat("a", 64)},
+		"PUT /uploads/{name}":          {open: admin + operator + scopedOperator, method: "PUT", path: "/uploads/x"},
+		"GET /uploads/{sha256}":        {open: admin + node, method: "GET", path: "/uploads/none"},
 		"GET /backup":                  {open: admin, method: "GET", path: "/backup"},
 		"GET /exec/{instance}":         {open: admin + operator + scopedOperator, method: "GET", path: "/exec/i-1"},
 		"GET /exec/sessions/{session}": {open: admin + node, method: "GET", path: "/exec/sessions/none"},

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/upload"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/images"
 	"github.com/muster-cloud/muster/registry/store"
@@ -41,6 +42,7 @@ type Server struct {
 	hub       *watch.Hub
 	registry  *registry.Registry
 	images    *images.Store
+	uploads   *upload.Store
 	transport *transport.Handler
 	agents    *agents
 	auth      *authenticator
@@ -97,7 +99,7 @@ func (s *Server) assemble(ctx context.Context) (err error) {
 	if s.store, err = store.Open(ctx, store.Options{Dir: o.DataDir, Logger: s.log, Remains: remains()}); err != nil {
 		return err
 	}
-	if err := errors.Join(s.removeBackupTemp(), s.openImages()); err != nil {
+	if err := errors.Join(s.removeBackupTemp(), s.openImages(), s.openUploads()); err != nil {
 		return err
 	}
 	s.hub = watch.New(s.store, watch.Options{})
@@ -111,7 +113,7 @@ func (s *Server) assemble(ctx context.Context) (err error) {
 	if err := s.backups.open(ctx); err != nil {
 		return err
 	}
-	deps.Backups = s.backups
+	deps.Backups, deps.Uploads = s.backups, s.uploads
 	s.discovery = &discovery{}
 	deps.Feed = s.discovery
 	s.registry, err = registry.Open(ctx, deps, rules)
@@ -140,7 +142,9 @@ func (s *Server) assemble(ctx context.Context) (err error) {
 }
 
 // remains lists files that exist only after a first start. If they exist without a database, the database was lost.
-func remains() []string { return []string{adminKeyFile, imagesDir, feedDir, authorityDir, restoreDir} }
+func remains() []string {
+	return []string{adminKeyFile, imagesDir, uploadsDir, feedDir, authorityDir, restoreDir}
+}
 
 // Addr returns the listening address with the actual port.
 func (s *Server) Addr() net.Addr { return s.listener.Addr() }
@@ -181,7 +185,7 @@ func (s *Server) Run(ctx context.Context) error {
 		return errors.Join(err, group.Wait())
 	}
 	s.registry.Listening()
-	group.Go(func() error { return s.sweepImages(background) })
+	group.Go(func() error { return s.sweepFiles(background) })
 	group.Go(func() error { return s.discovery.run(background) })
 	group.Go(func() error { return s.backups.run(background) })
 	group.Go(s.serve)

@@ -92,7 +92,7 @@ func (f *Fetcher) Fetch(ctx context.Context, from, checksum string) (*Fetched, e
 	if got, err := f.kept(ctx, strings.ToLower(checksum)); got != nil || err != nil {
 		return got, err
 	}
-	got, err := f.download(ctx, u)
+	got, err := f.download(ctx, u, f.open)
 	if err != nil {
 		return nil, err
 	}
@@ -103,13 +103,16 @@ func (f *Fetcher) Fetch(ctx context.Context, from, checksum string) (*Fetched, e
 	return got, nil
 }
 
+// opener opens the source of an artifact.
+type opener func(context.Context, *url.URL) (io.ReadCloser, error)
+
 // download copies an artifact from its source to an unnamed file.
-func (f *Fetcher) download(ctx context.Context, u *url.URL) (*Fetched, error) {
+func (f *Fetcher) download(ctx context.Context, u *url.URL, open opener) (*Fetched, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := time.AfterFunc(f.o.Stall, func() { cancel(fmt.Errorf("no data received for %s", f.o.Stall)) })
 	defer stall.Stop()
-	source, err := f.open(ctx, u)
+	source, err := open(ctx, u)
 	if err != nil {
 		return nil, explain(ctx, u, err)
 	}

@@ -33,6 +33,7 @@ type node struct {
 	ports   *ports
 	listed  *atomic.Int64
 	fetch   artifact.Options
+	uploads artifact.Uploads
 	stop    func()
 }
 
@@ -95,7 +96,9 @@ func newNode(t *testing.T) *node {
 
 // start begins a manager, as a new agent does.
 func (n *node) start() {
-	n.manager = deploy.New(deploy.Options{Driver: counting{n.driver, n.listed}, Ports: n.ports, Fetch: artifact.New(n.fetch)})
+	n.manager = deploy.New(deploy.Options{
+		Driver: counting{n.driver, n.listed}, Ports: n.ports, Fetch: artifact.New(n.fetch), Uploads: n.uploads,
+	})
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() { defer close(done); _ = n.manager.Run(ctx) }()

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/proc"
 )
@@ -21,7 +22,10 @@ import (
 // doubles.
 const fetchTries = 4
 
-const firstFetchPause = time.Second
+const (
+	firstFetchPause   = time.Second
+	longestFetchPause = 15 * time.Second
+)
 
 // deploy installs the service's files in its instance. It returns false if the desired state changes meanwhile or ctx
 // ends.
@@ -54,10 +58,7 @@ func (u *unit) deploy(ctx context.Context, w wanted) (done bool, err error) {
 		if work.Err() != nil {
 			return false, nil
 		}
-		if code := muster.CodeOf(err); code == muster.NotFound || code == muster.Unavailable && try == fetchTries {
-			err = fmt.Errorf("%w: make the URL available to this node, then restart the service", err)
-		}
-		if err == nil || muster.CodeOf(err) != muster.Unavailable || try == fetchTries {
+		if again, err := retryFetch(w.service.DeployURL, try, err); !again {
 			return true, err
 		}
 		u.tell(w, muster.ServiceReportInput{Status: muster.ServiceDeploying, Health: u.unsettled(), Reason: "retrying: " + muster.Printable(err.Error(), 500)})
@@ -65,9 +66,32 @@ func (u *unit) deploy(ctx context.Context, w wanted) (done bool, err error) {
 		case <-work.Done():
 			return false, nil
 		case <-time.After(pause):
-			pause *= 2
+			pause = min(2*pause, longestFetchPause)
 		}
 	}
+}
+
+// retryFetch reports whether another attempt follows the one that ended with err, and adds the next step to a final
+// error. Uploads are retried without limit, so that a restart of the server fails no service.
+func retryFetch(from string, try int, err error) (bool, error) {
+	code, uploaded := muster.CodeOf(err), muster.UploadChecksum(from) != ""
+	switch {
+	case code == muster.Unavailable && (try < fetchTries || uploaded && !errors.Is(err, unix.ENOSPC)):
+		return true, err
+	case code != muster.Unavailable && code != muster.NotFound:
+		return false, err
+	case uploaded:
+		return false, fmt.Errorf("%w, then restart the service", err)
+	}
+	return false, fmt.Errorf("%w: make the URL available to this node, then restart the service", err)
+}
+
+// fetch returns the artifact at a URL, which may name an upload.
+func (u *unit) fetch(ctx context.Context, from string) (*artifact.Fetched, error) {
+	if checksum := muster.UploadChecksum(from); checksum != "" && u.m.o.Uploads != nil {
+		return u.m.o.Fetch.FetchUpload(ctx, u.m.o.Uploads, checksum)
+	}
+	return u.m.o.Fetch.Fetch(ctx, from, u.artifact())
 }
 
 // unsettled returns the health to report while the service is being deployed.
@@ -102,7 +126,7 @@ func (u *unit) artifact() string {
 	if s == nil || s.Desired == muster.WantTerminated || s.DeployURL == "" {
 		return ""
 	}
-	return cmp.Or(s.SHA256, u.made)
+	return cmp.Or(s.SHA256, muster.UploadChecksum(s.DeployURL), u.made)
 }
 
 // madeOf records the checksum of the service's artifact.
@@ -166,7 +190,7 @@ func (u *unit) install(ctx context.Context, w wanted) error {
 
 // bring makes one attempt to fetch, unpack and cache the files.
 func (u *unit) bring(ctx context.Context, w wanted, installer driver.Artifacts) error {
-	fetched, err := u.m.o.Fetch.Fetch(ctx, w.service.DeployURL, u.artifact())
+	fetched, err := u.fetch(ctx, w.service.DeployURL)
 	if err != nil {
 		return err
 	}

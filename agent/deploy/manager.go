@@ -45,6 +45,8 @@ type Options struct {
 	Driver driver.Driver
 	Fetch  *artifact.Fetcher // default: by http and https, without a cache
 	Ports  Ports             // default: no port can be published
+	// Uploads is the source of uploaded files. Default: services that need one fail.
+	Uploads artifact.Uploads
 	// Changed is called from any goroutine when Reports may have changed. Default: no call.
 	Changed func()
 	Checks  int          // maximum number that run at a time; default 64

@@ -13,12 +13,14 @@ import (
 	"path"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/archive"
+	"github.com/muster-cloud/muster/internal/upload"
 )
 
 // verbInstall unpacks its standard input in a machine.
@@ -175,13 +177,14 @@ func (o *installOrder) executable(dir string, content io.Reader) (done driver.In
 }
 
 // tame makes all unpacked files belong to root, readable by everyone and writable only by root. It refuses absolute
-// links, because they lead out of the artifact.
+// links, because they lead out of the artifact. The files of an uploaded directory get the current time.
 func tame(dir string) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
+	now := time.Now()
 	return fs.WalkDir(root.FS(), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -199,6 +202,11 @@ func tame(dir string) error {
 		info, err := entry.Info()
 		if err != nil {
 			return err
+		}
+		if info.ModTime().Unix() == upload.NoTime {
+			if err := root.Chtimes(name, now, now); err != nil {
+				return err
+			}
 		}
 		mode := info.Mode().Perm()&^0o022 | 0o444
 		if info.IsDir() || mode&0o111 != 0 {

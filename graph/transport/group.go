@@ -58,6 +58,7 @@ type group struct {
 	errs    gqlerror.List // errors of the start
 	stream  *watch.Stream
 	scan    *watch.Scan
+	stale   func() bool // see watch.Spec
 
 	mu      sync.Mutex // serializes events
 	respond func() *graphql.Response
@@ -90,8 +91,7 @@ func (g *groups) join(ctx context.Context, operation *graphql.OperationContext) 
 		g.h.count.streams.Add(-1)
 		return nil, g.h.failure(ctx, err)
 	}
-	m := &member{group: g.enter(ctx, operation)}
-	m.group.started.Do(func() { m.group.start(ctx, operation) })
+	m := &member{group: g.enterStarted(ctx, operation)}
 	if m.group.errs != nil {
 		m.leave()
 		return nil, m.group.errs
@@ -101,6 +101,22 @@ func (g *groups) join(ctx context.Context, operation *graphql.OperationContext) 
 		return nil, g.h.failure(ctx, err)
 	}
 	return m, nil
+}
+
+// enterStarted does the same as enter and starts the group. A stale group is left to its members and replaced.
+func (g *groups) enterStarted(ctx context.Context, operation *graphql.OperationContext) *group {
+	for {
+		shared, first := g.enter(ctx, operation), false
+		shared.started.Do(func() {
+			first = true
+			shared.start(ctx, operation)
+		})
+		if first || shared.stale == nil || !shared.stale() {
+			return shared
+		}
+		g.forget(shared)
+		g.exit(shared)
+	}
 }
 
 // admitStream counts a subscription, or refuses it because of the limit.
@@ -156,7 +172,7 @@ func (g *groups) exit(shared *group) {
 	}
 }
 
-// forget excludes a failed group from new subscriptions.
+// forget excludes a failed or stale group from new subscriptions.
 func (g *groups) forget(shared *group) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -245,7 +261,7 @@ func (g *group) start(from context.Context, operation *graphql.OperationContext)
 		}
 		return
 	}
-	g.scan = g.h.hub.Scan(spec)
+	g.scan, g.stale = g.h.hub.Scan(spec), spec.Stale
 	g.respond = func() *graphql.Response {
 		timed, cancel := context.WithTimeout(ctx, g.h.options.OperationTime)
 		defer cancel()

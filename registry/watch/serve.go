@@ -16,6 +16,9 @@ type Spec struct {
 	// Snapshot returns the present state as a sequence of generated changes, and its position. The state must be
 	// immutable. Nil: the subscription has no present state.
 	Snapshot func() (at muster.Position, next func() (*muster.Change, bool))
+	// Stale reports whether a new subscription must not share this Spec, because a name in the filter no longer refers
+	// to the same object. Nil: never.
+	Stale func() bool
 }
 
 // Request determines the beginning of a subscription: after Since if it is set, with the present state if Initial is

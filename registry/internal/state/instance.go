@@ -39,6 +39,7 @@ func instances() kind[muster.InstanceID, muster.Instance] {
 func instanceIndexes() []*memdb.IndexSchema {
 	return []*memdb.IndexSchema{
 		index(byNode, func(i *muster.Instance) muster.NodeUID { return i.NodeUID }, optional),
+		index(byName, givenName, optional),
 		index(byStatus, func(i *muster.Instance) muster.InstanceStatus { return i.Status }, text),
 	}
 }

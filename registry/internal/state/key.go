@@ -23,8 +23,10 @@ func keys() kind[muster.KeyID, muster.AccessKey] {
 		logged: func(c *muster.Change) **muster.AccessKey { return &c.Key },
 
 		indexes: func() []*memdb.IndexSchema {
-			return []*memdb.IndexSchema{index(byNode,
-				func(k *muster.AccessKey) muster.NodeUID { return k.NodeUID }, optional)}
+			return []*memdb.IndexSchema{
+				index(byNode, func(k *muster.AccessKey) muster.NodeUID { return k.NodeUID }, optional),
+				index(byName, keyName, optional),
+			}
 		},
 		sequence:     muster.KeySequence,
 		stampDeleted: true,

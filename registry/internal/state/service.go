@@ -31,6 +31,8 @@ func services() kind[muster.ServiceID, muster.Service] {
 		indexes: func() []*memdb.IndexSchema {
 			return []*memdb.IndexSchema{
 				index(byInstance, func(s *muster.Service) muster.InstanceID { return s.InstanceID }, InstanceNumber),
+				index(byName, serviceName, text),
+				index(byUpload, uploadOf, optional),
 			}
 		},
 		sequence:  muster.ServiceSequence,

@@ -1,0 +1,122 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/naming"
+)
+
+func isService(id string) bool { return naming.IsServiceID(id) }
+
+// serviceOrInstance resolves the argument of a command that takes both kinds to an id. NOT_FOUND: nothing has the name;
+// CONFLICT: several objects have it.
+func serviceOrInstance(ctx context.Context, api *client.Client, given string) (string, error) {
+	if err := muster.CheckID("id", given); err != nil || isService(given) || naming.IsInstanceID(given) {
+		return given, err
+	}
+	var choice naming.Choice
+	for s, err := range api.AllServices(ctx, &muster.ServiceFilter{Name: &given}) {
+		if err != nil {
+			return "", err
+		}
+		if !choice.Add(naming.Service(s.ID, s.Status, s.InstanceID, s.OwnsInstance)) {
+			break
+		}
+	}
+	statuses := slices.DeleteFunc(muster.InstanceStatuses(),
+		func(s muster.InstanceStatus) bool { return s == muster.Terminated })
+	for i, err := range api.AllInstances(ctx, &muster.InstanceFilter{Name: &given, Status: statuses}) {
+		if err != nil {
+			return "", err
+		}
+		if !choice.Add(naming.Instance(i.ID, i.Status, muster.NodeID(nodeOf(i)))) {
+			break
+		}
+	}
+	if id, err := choice.ID(given); id != given {
+		return id, err
+	}
+	return "", muster.Errorf(muster.NotFound,
+		"there is no service or instance %s: see muster service list and muster instance list", quote(given))
+}
+
+// anyObject resolves the argument of a command that also takes nodes, whose ids win over names. It returns unknown text
+// unchanged, because the change log may still have a node of that id.
+func anyObject(ctx context.Context, api *client.Client, given string) (string, error) {
+	id, err := serviceOrInstance(ctx, api, given)
+	switch code := muster.CodeOf(err); {
+	case code == muster.NotFound:
+		return given, nil
+	case id == given, err != nil && code != muster.Conflict:
+		return id, err
+	}
+	if _, err := api.Node(ctx, given); muster.CodeOf(err) != muster.NotFound {
+		return given, err
+	}
+	return id, err
+}
+
+// logID resolves the argument of a logs command for an INSTANCE, a SERVICE or both. A log is read by id, so that it
+// continues with the same object after a lost connection.
+func logID(ctx context.Context, api *client.Client, kinds, given string) (string, error) {
+	switch {
+	case kinds == "SERVICE" && !isService(given):
+		s, err := api.Service(ctx, muster.ServiceID(given))
+		if err != nil {
+			return "", err
+		}
+		return string(s.ID), nil
+	case kinds == "INSTANCE" && !isService(given) && !naming.IsInstanceID(given):
+		i, err := api.Instance(ctx, muster.InstanceID(given))
+		if err != nil {
+			return "", err
+		}
+		return string(i.ID), nil
+	}
+	return serviceOrInstance(ctx, api, given)
+}
+
+// suggestedNames collects the names of the objects whose ids completion suggests.
+type suggestedNames struct {
+	order []string
+	ids   map[string][]string
+}
+
+func (s *suggestedNames) add(name, id string) {
+	if s.ids == nil {
+		s.ids = map[string][]string{}
+	}
+	if name != id {
+		s.order, s.ids[name] = append(s.order, name), append(s.ids[name], id)
+	}
+}
+
+// after appends the unique names to the suggested ids.
+func (s *suggestedNames) after(ids []cobra.Completion) []cobra.Completion {
+	for _, name := range s.order {
+		if len(s.ids[name]) == 1 {
+			ids = append(ids, cobra.CompletionWithDesc(oneLine(name), s.ids[name][0]))
+		}
+	}
+	return ids
+}
+
+// mergeSuggestions appends suggestions. They replace earlier ones of the same word, as the name of a service replaces
+// that of its instance.
+func mergeSuggestions(earlier, more []cobra.Completion) []cobra.Completion {
+	words := map[string]bool{}
+	for _, c := range more {
+		word, _, _ := strings.Cut(c, "\t")
+		words[word] = true
+	}
+	return append(slices.DeleteFunc(earlier, func(c cobra.Completion) bool {
+		word, _, _ := strings.Cut(c, "\t")
+		return words[word]
+	}), more...)
+}

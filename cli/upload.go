@@ -1,0 +1,118 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/upload"
+)
+
+// maxListedPaths is the number of paths that a message about an upload lists.
+const maxListedPaths = 5
+
+// pendingUpload returns a deployUrl with which an input can be validated before its files are uploaded. sha256 is the
+// checksum in the input, or empty.
+func pendingUpload(sha256 string) string {
+	if url := muster.UploadURL(strings.ToLower(sha256), "app"); muster.UploadChecksum(url) != "" {
+		return url
+	}
+	return muster.UploadURL(strings.Repeat("0", 64), "app")
+}
+
+// upload sends a file, a directory or, for -, standard input to the server, and sets the input's DeployURL.
+func (a *app) upload(ctx context.Context, api *client.Client, from string, in *muster.DeployServiceInput) error {
+	source, err := a.openUpload(from, len(in.Command) > 0)
+	if err != nil {
+		return usageError("cannot upload %s: %w", quote(from), err)
+	}
+	defer source.close()
+	name := filepath.Base(from)
+	if source.size < 0 || muster.CheckName("name", name) != nil {
+		name = in.Name
+	}
+	line := startProgress(ctx, a.std.Err, "uploading "+oneLine(from))
+	stored, err := api.Upload(ctx, name, source.body, source.size)
+	line.stop()
+	if err != nil {
+		return err
+	}
+	in.DeployURL = stored.URL
+	return nil
+}
+
+// uploadSource is the content of an upload.
+type uploadSource struct {
+	body  io.Reader
+	size  int64 // in bytes; negative: unknown
+	close func()
+}
+
+func (a *app) openUpload(from string, hasCommand bool) (uploadSource, error) {
+	if from == "-" {
+		return uploadSource{a.std.In, -1, func() {}}, nil
+	}
+	info, err := os.Stat(from)
+	switch {
+	case err != nil:
+		return uploadSource{}, fmt.Errorf("%w; give a directory, a tar file or an executable", err)
+	case info.IsDir() && !hasCommand:
+		return uploadSource{}, errors.New("a directory needs a command; put it after --, as in -- ./start")
+	case info.IsDir():
+		return a.packUpload(from)
+	}
+	f, err := os.Open(from)
+	if err != nil {
+		return uploadSource{}, err
+	}
+	source := uploadSource{f, -1, func() { _ = f.Close() }}
+	if info.Mode().IsRegular() {
+		source.size = info.Size()
+	}
+	return source, nil
+}
+
+// packUpload streams a directory as a tar file, after it has warned of its questionable files.
+func (a *app) packUpload(path string) (uploadSource, error) {
+	dir, err := upload.Scan(path)
+	if err != nil {
+		return uploadSource{}, err
+	}
+	if len(dir.Sensitive) > 0 {
+		a.say("warning: the upload includes %s, which may hold secrets; every user in the instance can read "+
+			"uploaded files, and backups contain them", somePaths(dir.Sensitive))
+	}
+	if len(dir.Skipped) > 0 {
+		a.say("skipped devices, pipes and sockets: %s", somePaths(dir.Skipped))
+	}
+	read, write := io.Pipe()
+	var packing sync.WaitGroup
+	packing.Go(func() {
+		buffered := bufio.NewWriterSize(write, 256<<10)
+		if err := dir.Pack(buffered); err != nil {
+			_ = write.CloseWithError(usageError("cannot upload %s: %w", quote(path), err))
+			return
+		}
+		_ = write.CloseWithError(buffered.Flush())
+	})
+	return uploadSource{read, dir.Size, func() { _ = read.Close(); packing.Wait() }}, nil
+}
+
+func somePaths(paths []string) string {
+	var texts []string
+	for _, path := range paths[:min(len(paths), maxListedPaths)] {
+		texts = append(texts, quote(path))
+	}
+	if more := len(paths) - maxListedPaths; more > 0 {
+		texts = append(texts, fmt.Sprint(more, " more"))
+	}
+	return listed(texts, "and")
+}

@@ -1,0 +1,7 @@
+// Package upload packs directories for muster service deploy --upload, and stores uploads on the server by their
+// SHA-256 checksum.
+//
+// Directories with the same names, contents, links and executable bits give the same bytes. A stored upload is complete
+// and durable. The package does NOT unpack uploads, which a node does inside the instance, and does NOT know which
+// uploads are in use.
+package upload

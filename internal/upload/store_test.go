@@ -1,0 +1,78 @@
+package upload_test
+
+import (
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/upload"
+)
+
+func script(size int) io.Reader { return strings.NewReader("#!" + strings.Repeat("x", size-2)) }
+
+func TestStore_RefusalsAndCrashesLeaveNothing(t *testing.T) {
+	broken := iotest.ErrReader(io.ErrUnexpectedEOF)
+	for name, c := range map[string]struct {
+		body               io.Reader
+		announced, reserve int64
+		want               muster.Code
+	}{
+		"announced as too large": {broken, 1001, 0, muster.Limit},
+		"too large":              {script(1001), -1, 0, muster.Limit},
+		"no room":                {script(1000), -1, 1 << 62, muster.Unavailable},
+		"broken off":             {io.MultiReader(script(500), broken), 1000, 0, muster.Unavailable},
+		"empty":                  {strings.NewReader(""), 0, 0, muster.Invalid},
+		"a zip file":             {strings.NewReader("PK\x03\x04"), 4, 0, muster.Invalid},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := directory(t, ".partial-1")
+			s, err := upload.Open(upload.Options{Dir: dir, Limit: 1000, Reserve: c.reserve})
+			must(t, err)
+			if _, _, err := s.Put(c.body, c.announced, nil); muster.CodeOf(err) != c.want {
+				t.Errorf("got %v, want %s", err, c.want)
+			}
+			if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+				t.Errorf("left %v, %v", left, err)
+			}
+		})
+	}
+}
+
+func TestStore_SweepDeletesOnlyAfterTheGrace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := upload.Open(upload.Options{Dir: directory(t, "notes"), Limit: 1000})
+		must(t, err)
+		put := func(size int) string {
+			checksum, _, err := s.Put(script(size), -1, nil)
+			must(t, err)
+			return checksum
+		}
+		used, unused, retained, repeated := put(1000), put(3), put(4), put(5)
+		sweep := func(after time.Duration, want ...string) {
+			t.Helper()
+			time.Sleep(after)
+			got, err := s.Sweep(func(checksum string) bool { return checksum == used })
+			if slices.Sort(want); err != nil || !slices.Equal(got, want) {
+				t.Fatalf("deleted %q, want %q: %v", got, want, err)
+			}
+		}
+		sweep(0)
+		sweep(upload.Grace - time.Second)
+		must(t, s.Retain(retained))
+		put(5)
+		sweep(time.Second, unused)
+		sweep(upload.Grace, retained, repeated)
+		must(t, s.Retain(used))
+		for _, missing := range []string{unused, "notes"} {
+			if err := s.Retain(missing); muster.CodeOf(err) != muster.NotFound {
+				t.Errorf("%s: %v", missing, err)
+			}
+		}
+	})
+}

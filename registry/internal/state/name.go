@@ -1,0 +1,40 @@
+package state
+
+import (
+	"iter"
+
+	"github.com/muster-cloud/muster"
+)
+
+// givenName returns the name of an instance, or "" if that is only its id.
+func givenName(i *muster.Instance) string {
+	if i.Name == string(i.ID) {
+		return ""
+	}
+	return i.Name
+}
+
+// InstancesNamed walks the instances of a name in order of their number, except one whose name is its id.
+func (v View) InstancesNamed(name string) iter.Seq[*muster.Instance] {
+	return v.seen(named(v, tableInstance, name, givenName))
+}
+
+// ServicesNamed walks the services of a name in order of their number.
+func (v View) ServicesNamed(name string) iter.Seq[*muster.Service] {
+	return Where(named(v, tableService, name, serviceName), v.SeesService)
+}
+
+// KeysNamed walks the access keys of a name in order of their number.
+func (v View) KeysNamed(name string) iter.Seq[*muster.AccessKey] {
+	return named(v, tableKey, name, keyName)
+}
+
+func serviceName(s *muster.Service) string { return s.Name }
+
+func keyName(k *muster.AccessKey) string { return k.Name }
+
+// named compares the names again, because memdb matches by prefix: an empty text, or one with a zero byte, would find
+// other rows.
+func named[T any](v View, t table[T], name string, nameOf func(*T) string) iter.Seq[*T] {
+	return Where(t.all(v, byName, name), func(row *T) bool { return nameOf(row) == name })
+}

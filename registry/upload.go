@@ -1,0 +1,46 @@
+package registry
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Uploads stores the files that were uploaded for services.
+type Uploads interface {
+	// Retain protects an upload from garbage collection while a service is created. NOT_FOUND: it is not stored.
+	Retain(checksum string) error
+}
+
+// retainUpload retains the upload that a deployUrl names, if any.
+func (r *Registry) retainUpload(deployURL string) error {
+	if checksum := muster.UploadChecksum(deployURL); checksum != "" && r.Uploads != nil {
+		return r.Uploads.Retain(checksum)
+	}
+	return nil
+}
+
+// UsesUpload reports whether a service in the caller's scope needs an upload. For the key of a node, only the services
+// on that node count.
+func (r *Registry) UsesUpload(ctx context.Context, checksum string) bool {
+	v, node := r.Seen(ctx).view(), muster.PrincipalOf(ctx).NodeUID
+	for s := range v.ServicesUsing(checksum) {
+		if node == "" || node == state.NodeOf(v.AnyInstance(s.InstanceID)) {
+			return true
+		}
+	}
+	return false
+}
+
+// AuditUpload records in the audit log that the caller has stored an upload.
+func (r *Registry) AuditUpload(ctx context.Context, u muster.Upload) error {
+	p := muster.PrincipalOf(ctx)
+	_, err := r.commits.Submit(ctx, p.Actor(), r.admitting(p, func(_ View, w *Writes) error {
+		e := r.entry(p)
+		e.Outcome, e.Reason = muster.AuditDone, u.URL
+		w.Audit(e)
+		return nil
+	}))
+	return err
+}

@@ -1,0 +1,110 @@
+package server
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/upload"
+)
+
+const uploadsDir = "uploads" // in the data directory
+
+func (s *Server) openUploads() (err error) {
+	o := s.options
+	s.uploads, err = upload.Open(upload.Options{
+		Dir: filepath.Join(o.DataDir, uploadsDir), Limit: o.MaxUpload, Reserve: o.ImageReserve,
+	})
+	return err
+}
+
+// putUpload stores the files of a service: PUT /uploads/NAME with a tar file or an executable as the body, and
+// optionally Content-Digest. The response is a muster.Upload as JSON.
+func (s *Server) putUpload() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		control := http.NewResponseController(w)
+		_ = control.SetWriteDeadline(time.Time{}) // a deadline that has passed cannot always be extended
+		stored, err := s.storeUpload(r, control)
+		_ = control.SetWriteDeadline(time.Now().Add(imageStall))
+		if err != nil {
+			s.registry.AuditRefused(muster.PrincipalOf(r.Context()), err)
+			s.refuseTransfer(w, err)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json; charset=utf-8")
+		_ = json.NewEncoder(w).Encode(stored)
+	})
+}
+
+func (s *Server) storeUpload(r *http.Request, control *http.ResponseController) (u muster.Upload, err error) {
+	name := r.PathValue("name")
+	if err := muster.CheckName("name", name); err != nil {
+		return u, err
+	}
+	body := &incoming{s: s, by: muster.PrincipalOf(r.Context()), from: r.Body, control: control, sum: sha256.New()}
+	defer body.watch()()
+	if u.SHA256, u.Size, err = s.uploads.Put(body, r.ContentLength, func() error { return body.check(r) }); err != nil {
+		return u, err
+	}
+	u.URL = muster.UploadURL(u.SHA256, name)
+	return u, s.registry.AuditUpload(r.Context(), u)
+}
+
+// getUpload sends an upload: GET /uploads/SHA256, with support for ranges. A node gets only the uploads of its own
+// services.
+func (s *Server) getUpload() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		checksum := r.PathValue("sha256")
+		if muster.PrincipalOf(r.Context()).Role != muster.Admin && !s.registry.UsesUpload(r.Context(), checksum) {
+			s.refuseTransfer(w, upload.Missing(checksum))
+			return
+		}
+		f, err := s.uploads.Open(checksum)
+		if err != nil {
+			s.refuseTransfer(w, err)
+			return
+		}
+		defer f.Close()
+		w.Header().Set("Content-Type", "application/octet-stream")
+		s.send(w, r, f, checksum)
+	})
+}
+
+// sweepUploads deletes the uploads that no service has needed for upload.Grace.
+func (s *Server) sweepUploads(ctx context.Context) {
+	ctx = muster.WithPrincipal(ctx, muster.Principal{Role: muster.Admin})
+	removed, err := s.uploads.Sweep(func(checksum string) bool { return s.registry.UsesUpload(ctx, checksum) })
+	if err != nil {
+		s.log.Warn("an unused upload could not be deleted; retrying", "err", err)
+	}
+	for _, checksum := range removed {
+		s.log.Info("an unused upload was deleted", "sha256", checksum)
+	}
+}
+
+// addUploads adds the uploads of services to a backup. Unlike images, they are always included: the server may have the
+// only copy.
+func (s *Server) addUploads(b *snapshot, services []*muster.Service) error {
+	added := map[string]bool{}
+	for _, service := range services {
+		checksum := muster.UploadChecksum(service.DeployURL)
+		if checksum == "" || service.Gone() || added[checksum] {
+			continue
+		}
+		added[checksum] = true
+		err := b.add(filepath.Join(s.options.DataDir, uploadsDir, checksum))
+		if errors.Is(err, os.ErrNotExist) {
+			s.log.Warn("the upload of a service is missing and is not in the backup; upload the files again",
+				"service", service.ID, "sha256", checksum)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -40,7 +40,7 @@ func Size(text string, unit int64) (int64, error) {
 		return 0, errSize
 	}
 	size, ok := new(big.Rat).SetString(number)
-	if !ok || suffix == "" && !size.IsInt() {
+	if !ok || suffix == "" && strings.Contains(number, ".") {
 		return 0, errSize
 	}
 	size.Mul(size, big.NewRat(factor, unit))

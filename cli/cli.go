@@ -104,7 +104,7 @@ func (a *app) root() *cobra.Command {
 	root.Flags().Bool("version", false, "print the version")
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
 		a.noteGiven(c)
-		return readEnvironment(c.Flags(), a.std.LookupEnv)
+		return a.finishFlags(c.Flags())
 	}
 	root.SetIn(a.std.In)
 	root.SetOut(a.std.Out)
@@ -122,6 +122,7 @@ func (a *app) root() *cobra.Command {
 	})
 	root.SetFlagErrorFunc(flagError)
 	root.SetUsageFunc(a.printUsage)
+	acceptSpellings(root)
 	a.complete(root)
 	suggest(root)
 	return root

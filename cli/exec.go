@@ -50,7 +50,7 @@ func (a *app) execCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			env, err := e.env.read(a.std.LookupEnv)
+			env, err := e.env.load(a.std)
 			if err != nil {
 				return err
 			}

@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"cmp"
 	"errors"
 	"go/ast"
 	"go/build"
@@ -141,7 +142,7 @@ func (m *moduleSource) command(c *cobra.Command) *commandSource {
 		moduleSource: m,
 		reached:      map[ast.Node]bool{},
 		named:        map[*types.Named]bool{},
-		dynamic:      map[string]bool{"ServeHTTP": true},
+		dynamic:      map[string]bool{},
 		flows:        map[types.Object][]types.Object{},
 	}
 	entry := reflect.ValueOf(c.RunE).Pointer()
@@ -170,13 +171,24 @@ func (s *commandSource) visitMethods() {
 		before = len(s.reached)
 		for t := range s.named {
 			for method := range t.Methods() {
-				// Generated code calls the resolvers.
-				if f := s.functions[method]; f != nil && (s.dynamic[method.Name()] || method.Pkg().Name() == "graph") {
+				if f := s.functions[method]; f != nil && (s.dynamic[s.methodKey(f.Name)] || calledByLibrary(method)) {
 					s.visit(f)
 				}
 			}
 		}
 	}
+}
+
+func calledByLibrary(method *types.Func) bool {
+	return method.Name() == "ServeHTTP" || method.Exported() && strings.HasPrefix(method.Pkg().Path(), modulePath+"/graph")
+}
+
+// methodKey qualifies an unexported name with its package.
+func (m *moduleSource) methodKey(name *ast.Ident) string {
+	if name.IsExported() {
+		return name.Name
+	}
+	return filepath.Dir(m.files.File(name.Pos()).Name()) + "." + name.Name
 }
 
 func (s *commandSource) visit(function ast.Node) {
@@ -200,7 +212,7 @@ func (s *commandSource) visit(function ast.Node) {
 			if f := s.functions[o]; f != nil {
 				s.visit(f)
 			} else {
-				s.dynamic[id.Name] = true
+				s.dynamic[s.methodKey(id)] = true
 			}
 		}
 		return true
@@ -252,11 +264,13 @@ var declaresFlag = regexp.MustCompile(`VarP?$`)
 // is in no declaration comes from a table, and gets the variable of the declaration that has a computed name.
 func (s *commandSource) variable(flag string, inherited bool) (computed types.Object) {
 	queue := []*ast.FuncDecl{s.constructor}
+	arguments := map[types.Object]types.Object{}
 	if inherited {
 		queue[0] = s.cli[slices.IndexFunc(s.cli, func(f *ast.FuncDecl) bool { return f.Name.Name == "root" })]
 	}
 	for i := 0; i < len(queue); i++ {
 		for node := range ast.Preorder(queue[i]) {
+			s.noteArguments(node, arguments)
 			if id, ok := node.(*ast.Ident); ok {
 				if f := s.functions[s.object(id)]; f != nil && slices.Contains(s.cli, f) && !slices.Contains(queue, f) {
 					queue = append(queue, f)
@@ -265,7 +279,7 @@ func (s *commandSource) variable(flag string, inherited bool) (computed types.Ob
 			switch target, name := flagDeclaration(node); name := name.(type) {
 			case *ast.BasicLit:
 				if name.Value == strconv.Quote(flag) {
-					return s.object(target)
+					return cmp.Or(arguments[s.object(target)], s.object(target))
 				}
 			case *ast.SelectorExpr:
 				computed = s.object(target)
@@ -273,6 +287,19 @@ func (s *commandSource) variable(flag string, inherited bool) (computed types.Ob
 		}
 	}
 	return computed
+}
+
+// noteArguments records the variable that a call passes for each parameter.
+func (m *moduleSource) noteArguments(node ast.Node, arguments map[types.Object]types.Object) {
+	call, ok := node.(*ast.CallExpr)
+	if !ok {
+		return
+	}
+	if f, ok := m.object(call.Fun).(*types.Func); ok {
+		for i := range min(f.Signature().Params().Len(), len(call.Args)) {
+			arguments[f.Signature().Params().At(i)] = m.object(call.Args[i])
+		}
+	}
 }
 
 // flagDeclaration recognizes f.IntVar(&target, name, …), sizeVar(f, &target, name, …) and target = f.Int(name, …).

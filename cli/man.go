@@ -64,7 +64,7 @@ func manPage(c *cobra.Command) string {
 		r.literal(c.Example)
 	}
 	r.flags("OPTIONS", c.LocalNonPersistentFlags())
-	r.flags("OPTIONS OF EVERY COMMAND", sharedFlags(c))
+	r.flags("SHARED OPTIONS", sharedFlags(c))
 	if !c.HasParent() {
 		r.section("ENVIRONMENT")
 		r.text("The variable in brackets after an option sets the same value. The option overrides the variable; an " +

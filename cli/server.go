@@ -91,7 +91,8 @@ func serverFlags(f *pflag.FlagSet, o *server.Options) {
 	f.IntVar(&o.LogReaders, "log-readers", o.LogReaders, "maximum number of instance logs read at the same time")
 	f.IntVar(&o.LogReadersPerNode, "log-readers-per-node", o.LogReadersPerNode,
 		"maximum number of instance logs read at the same time from one node")
-	sizeVar(f, &o.ImageReserve, "image-reserve", units.Byte, "disk space that an image import leaves free")
+	sizeVar(f, &o.ImageReserve, "image-reserve", units.Byte, "disk space that imports and uploads leave free")
+	sizeVar(f, &o.MaxUpload, "max-upload", units.Byte, "maximum size of an upload for a service")
 	retentionFlags(f, o)
 }
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 )
 
 // printUsage prints the usage of a command: its syntax, subcommands, examples and flags.
@@ -24,7 +23,7 @@ func (a *app) printUsage(c *cobra.Command) error {
 	}
 	section(w, "Examples", c.Example)
 	section(w, "Flags", describeFlags(c.LocalNonPersistentFlags(), most))
-	section(w, "Flags of every command", describeFlags(sharedFlags(c), most))
+	section(w, "Flags shared with other commands", describeFlags(sharedFlags(c), most))
 	section(w, "Further help",
 		describeCommands(c, c.CommandPath()+" help ", (*cobra.Command).IsAdditionalHelpTopicCommand, most))
 	return nil
@@ -84,14 +83,6 @@ func suggest(root *cobra.Command) {
 	for c := range tree(root) {
 		c.SuggestFor = others[c.Name()]
 	}
-}
-
-// sharedFlags returns the flags that a command shares with others.
-func sharedFlags(c *cobra.Command) *pflag.FlagSet {
-	shared := pflag.NewFlagSet("", pflag.ContinueOnError)
-	shared.AddFlagSet(c.PersistentFlags())
-	shared.AddFlagSet(c.InheritedFlags())
-	return shared
 }
 
 func section(w io.Writer, title, text string) {

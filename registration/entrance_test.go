@@ -20,6 +20,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
+	"github.com/muster-cloud/muster/internal/textfile/texttest"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -190,10 +191,13 @@ func byCredentials(context bool) func(*testing.T, *natsd) (string, registration.
 			systemKey, signed(t, jwt.NewAccountClaims(systemKey), operator), accountKey, signed(t, claims, operator))
 		file := writeFile(t, filepath.Join(n.dir, "user.creds"), credentials(t, stranger))
 		to := registration.ConnectOptions{URL: "nats://" + n.addr, Credentials: file}
+		right := credentials(t, account)
 		if context {
 			to = registration.ConnectOptions{Context: contextFile(t, n, map[string]string{"creds": file})}
+		} else {
+			right = string(texttest.Windows(right))
 		}
-		return conf, to, func() { writeFile(t, file, credentials(t, account)) }
+		return conf, to, func() { writeFile(t, file, right) }
 	}
 }
 

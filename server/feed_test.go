@@ -15,6 +15,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/textfile/texttest"
 	feedwire "github.com/muster-cloud/muster/registration"
 	"github.com/muster-cloud/muster/server"
 )
@@ -29,7 +30,7 @@ func openWithFeed(t *testing.T, dir string) (*server.Server, string) {
 	address := l.Addr().String()
 	_ = l.Close()
 	token := filepath.Join(dir, "token")
-	if err := os.WriteFile(token, []byte("s3cret\n"), 0o600); err != nil {
+	if err := os.WriteFile(token, texttest.Windows("s3cret\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s, err := server.Open(t.Context(), server.Options{

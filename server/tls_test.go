@@ -30,6 +30,7 @@ import (
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/hollow"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/textfile/texttest"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/server"
 )
@@ -457,7 +458,8 @@ func ownPair(t *testing.T, dir, name string) *x509.Certificate {
 		t.Fatal(err)
 	}
 	for file, block := range map[string]*pem.Block{"own.crt": {Type: "CERTIFICATE", Bytes: der}, "own.key": {Type: "PRIVATE KEY", Bytes: private}} {
-		if err := os.WriteFile(filepath.Join(dir, file), pem.EncodeToMemory(block), 0o600); err != nil {
+		text := texttest.Windows(string(pem.EncodeToMemory(block)))
+		if err := os.WriteFile(filepath.Join(dir, file), text, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}

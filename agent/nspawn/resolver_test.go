@@ -35,7 +35,7 @@ func TestResolver_IsTheFile(t *testing.T) {
 			if err := c.image(); err != nil {
 				t.Fatal(err)
 			}
-			if err := os.WriteFile(conf, []byte("ours"), 0o644); err != nil {
+			if err := os.WriteFile(conf, []byte("\ufeffours"), 0o644); err != nil {
 				t.Fatal(err)
 			}
 			d := nspawn.New(nspawn.Options{StateDir: h.state, CgroupPrefix: h.prefix + "group", Launcher: testLauncher(), ResolvConf: c.conf})

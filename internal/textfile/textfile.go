@@ -98,7 +98,7 @@ func CheckUTF8(value string) error {
 }
 
 // byteOrder returns the byte order of UTF-16 text, or nil for other text. Without a mark, UTF-16 shows in the zero
-// halves of its ASCII characters, of which the first line has at least one: its end.
+// halves of its ASCII characters, if they are at least a quarter of the text.
 func byteOrder(raw []byte) binary.ByteOrder {
 	switch {
 	case bytes.HasPrefix(raw, []byte{0xff, 0xfe}):
@@ -106,8 +106,9 @@ func byteOrder(raw []byte) binary.ByteOrder {
 	case bytes.HasPrefix(raw, []byte{0xfe, 0xff}):
 		return binary.BigEndian
 	}
+	// UTF-16 that was appended to lines of UTF-8 has its first zero after a line end and one character.
 	first := bytes.IndexByte(raw, 0)
-	if first < 0 || first > 1 && startsWithUTF8Line(raw[:first]) {
+	if first < 0 || first > 2 && raw[first-2] == '\n' && utf8.Valid(raw[:first]) {
 		return nil
 	}
 	var zeros [2]int
@@ -125,16 +126,10 @@ func byteOrder(raw []byte) binary.ByteOrder {
 	return binary.BigEndian
 }
 
-// startsWithUTF8Line reports whether raw starts with a complete line of UTF-8.
-func startsWithUTF8Line(raw []byte) bool {
-	line, _, ended := bytes.Cut(raw, []byte("\n"))
-	return ended && utf8.Valid(line)
-}
-
 func fromUTF16(raw []byte, order binary.ByteOrder) ([]byte, error) {
 	// A last line without any zero byte was appended by a program that writes UTF-8.
 	tail := raw[bytes.LastIndexByte(raw, 0)+1:]
-	if len(raw)%2 != 0 || len(tail) > 2 && utf8.Valid(tail) && bytes.HasSuffix(tail, []byte("\n")) {
+	if len(raw)%2 != 0 || order == binary.LittleEndian && len(tail) > 2 && utf8.Valid(tail) && bytes.HasSuffix(tail, []byte("\n")) {
 		return nil, errUTF16
 	}
 	text := make([]byte, 0, len(raw)/2)

@@ -13,7 +13,7 @@ import (
 )
 
 func TestDecode_ReadsEveryForm(t *testing.T) {
-	for _, want := range []string{"", "a", "\n\nA=1\n", "A=Grüße 😀\nB=上", "# 設定\nname: web\n", "上一\nname: web\n"} {
+	for _, want := range []string{"", "a", "\n\nA=1\n", "A=Grüße 😀\nB=上", "# 設定\nname: web\n", "# 上一\nname: web\n"} {
 		for form, raw := range texttest.Forms(want) {
 			if got, err := textfile.Decode([]byte(raw)); err != nil || string(got) != want {
 				t.Errorf("%s: got %q, %v; want %q", form, got, err, want)

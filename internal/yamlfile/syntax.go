@@ -3,6 +3,7 @@ package yamlfile
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -19,15 +20,12 @@ const (
 	maxTokens = 20_000
 )
 
+var innerTab = regexp.MustCompile(`\S *\t[ \t]*\S`)
+
 // parse returns the only document of the text.
 func (d *decoder) parse(text string) (body ast.Node, err error) {
 	d.legacy = !utf8.ValidString(text)
-	var tokens token.Tokens
-	for _, t := range lexer.Tokenize(text) {
-		if t.Type != token.CommentType {
-			tokens = append(tokens, t)
-		}
-	}
+	tokens := tokenize(text)
 	if err := d.checkTokens(tokens); err != nil {
 		return nil, err
 	}
@@ -52,6 +50,22 @@ func (d *decoder) parse(text string) (body ast.Node, err error) {
 	return body, nil
 }
 
+// tokenize returns the tokens without comments. It corrects three faults of the library, which drops the tabs within
+// unquoted text, ignores everything after an empty document, and does not fold a last line without a line end.
+func tokenize(text string) (tokens token.Tokens) {
+	previous := token.UnknownType
+	for _, t := range lexer.Tokenize(strings.TrimSuffix(text, "\n") + "\n") {
+		if t.Type == token.CommentType || t.Type == token.DocumentHeaderType && previous == t.Type {
+			continue
+		}
+		if written := strings.TrimSpace(t.Origin); written != t.Value && strings.ReplaceAll(written, "\t", "") == t.Value {
+			t.Type, t.Value = token.StringType, written
+		}
+		tokens, previous = append(tokens, t), t.Type
+	}
+	return tokens
+}
+
 func (d *decoder) checkTokens(tokens token.Tokens) error {
 	if len(tokens) > maxTokens {
 		return fmt.Errorf("%s has more than %d keys, values and punctuation marks", d.name, maxTokens)
@@ -66,6 +80,14 @@ func (d *decoder) checkTokens(tokens token.Tokens) error {
 			depth++
 		case token.SequenceEndType, token.MappingEndType:
 			depth--
+		case token.DoubleQuoteType: // for each tab, the library skips a character after the closing quote
+			if strings.Contains(t.Value, "\t") && strings.Contains(strings.TrimSpace(t.Origin), "\t") {
+				return d.errorAt(t.Position.Line, "", errors.New(`write a tab within "…" as \t`))
+			}
+		case token.StringType:
+			if !strings.Contains(t.Value, "\t") && innerTab.MatchString(t.Origin) { // in text of several lines
+				return d.errorAt(t.Position.Line, "", errors.New("quote text that contains a tab with '…'"))
+			}
 		case token.AnchorType, token.AliasType:
 			if !d.Aliases {
 				return d.errorAt(t.Position.Line, "", errors.New(

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/units"
 )
 
 // readCheck reads the value of --check, such as `kind=http path=/healthz interval=5s`.
@@ -31,8 +32,8 @@ func readCheck(text string) (muster.Check, error) {
 		{"interval", durationKey(&c.Interval)},
 		{"timeout", durationKey(&c.Timeout)},
 		{"tries", numberKey(&c.Tries)},
-		{"pause", durationKey(&c.Pause)},
-		{"initial-delay", durationKey(&c.InitialDelay)},
+		{"pause", delayKey(&c.Pause)},
+		{"initial-delay", delayKey(&c.InitialDelay)},
 		{"fail-after", numberKey(&c.FailAfter)},
 		{"pass-after", numberKey(&c.PassAfter)},
 	}, nil)
@@ -45,6 +46,14 @@ func readCheck(text string) (muster.Check, error) {
 		c.Name = strings.ToLower(string(c.Kind))
 	}
 	return c, nil
+}
+
+// delayKey is like durationKey, but accepts zero.
+func delayKey(to *time.Duration) func(string) error {
+	return func(value string) (err error) {
+		*to, err = units.Duration(value)
+		return err
+	}
 }
 
 // readRegistration reads the value of --register, such as `cluster=main,protocol=http`.

@@ -1,9 +1,9 @@
 package cli
 
 import (
-	"context"
 	"crypto/rand"
-	"errors"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,10 +14,11 @@ import (
 	"github.com/muster-cloud/muster"
 )
 
-const deployLong = `Deploy a service into an instance. The node downloads the files from --url into the
-instance, runs the command, checks it, and restarts it as --restart says. --instance
-names an existing instance. --type launches a new instance for the service; it is
-terminated when the service is removed.
+const deployLong = `Deploy a service into an instance. Its files come from --url, or from this machine with
+--upload. The node puts them into the instance, runs the command, checks it, and
+restarts it as --restart says. --instance names an existing instance. --type, or --cpus
+and --memory, launch a new instance for the service; it is terminated when the service
+is removed, and its volumes remain.
 
 --check KEY=VALUE,… adds a health check. Separate the keys with commas or blanks, and
 quote values that contain them:
@@ -33,13 +34,15 @@ healthy, with the keys cluster= protocol= service= address= port= priority= ttl=
 annotation.KEY=.
 
 --file reads all of this from YAML, with the field names of DeployServiceInput in the
-GraphQL schema. There, --url is deployUrl, and the restart policy is an object. Flags
-override the file; checks, entries and variables are added to those in the file.`
+GraphQL schema. There, --url is deployUrl, and the restart policy is an object; cpus,
+memory, disk and upload are written as for the flags. Flags override the file; checks,
+entries, volumes, labels and variables are added to those in the file.`
 
 const deployExamples = `  muster service deploy web --type NANO --url https://example.org/web.tar.gz --sha256 9f86d0… \
     --port 8080 --publish any --check 'kind=http path=/healthz interval=5s' --wait -- ./web -listen :8080
   muster service deploy files --instance i-7 --port 80 --publish 30080 -- httpd -f -p 80 -h /srv
   DB_PASSWORD=… muster service deploy api --instance i-7 --env DB_PASSWORD --env-file api.env -- /opt/api
+  muster service deploy shop --cpus 1.5 --memory 3G --volume shop:/data --upload ./build -- ./shop
   muster service deploy -f web.yaml --wait`
 
 // exposeFlags are the flags that `service deploy` and `service register` share.
@@ -50,11 +53,12 @@ type exposeFlags struct {
 	stableFor                          time.Duration
 	requireReachable                   bool
 	wait                               waitFlags
+	origin                             inputOrigin
 }
 
 func (x *exposeFlags) declare(f *pflag.FlagSet) {
 	f.StringVar(&x.instance, "instance", "", "`INSTANCE` to use")
-	f.IntVar(&x.port, "port", 0, "`PORT` on which the service listens in the instance")
+	f.Var(amountValue{&x.port, "int", readInteger}, "port", "`PORT` on which the service listens in the instance")
 	f.StringVar(&x.publish, "publish", "",
 		"`PORT` on the node that is forwarded to the service: a number, or any for a free one; append /udp for UDP; "+
 			"with ADDRESS: before it, other machines reach it at this address of the node, 0.0.0.0: at all")
@@ -72,11 +76,11 @@ func (x *exposeFlags) declare(f *pflag.FlagSet) {
 }
 
 // onto applies the flags to an input, which is empty or comes from a file.
-func (x *exposeFlags) onto(in *muster.DeployServiceInput) error {
+func (x *exposeFlags) onto(f *pflag.FlagSet, in *muster.DeployServiceInput) error {
 	if x.instance != "" {
 		in.InstanceID = new(muster.InstanceID(x.instance))
 	}
-	if x.port != 0 {
+	if f.Changed("port") {
 		in.Port = x.port
 	}
 	if x.publish != "" {
@@ -100,11 +104,11 @@ func (x *exposeFlags) onto(in *muster.DeployServiceInput) error {
 		}
 		in.RegisterWhenStable = append(in.RegisterWhenStable, entry)
 	}
-	if x.stableFor != 0 {
+	if f.Changed("stable-for") {
 		in.StableFor = x.stableFor
 	}
-	if x.requireReachable {
-		in.RequireReachable = true
+	if f.Changed("require-reachable") {
+		in.RequireReachable = x.requireReachable
 	}
 	if x.requestID != "" {
 		in.RequestID = x.requestID
@@ -134,7 +138,7 @@ func readPublished(text string) (muster.Published, error) {
 		}
 		p.Address, number = string(at), number[colon+1:]
 	}
-	if number == "" || number == "any" {
+	if number == "" || strings.EqualFold(number, "any") {
 		return p, nil
 	}
 	var err error
@@ -148,15 +152,15 @@ func readPublished(text string) (muster.Published, error) {
 // deployFlags are the flags of `service deploy`.
 type deployFlags struct {
 	exposeFlags
-	size, image, node string
-	selector          map[string]string
-	queue             bool
-	url, sha256       string
-	env               environment
-	user, dir         string
-	restart           string
-	attempts          int
-	window, drain     time.Duration
+	launch        instanceFlags
+	upload        string
+	url, sha256   string
+	env           environment
+	user, dir     string
+	restart       string
+	onCheck       bool
+	attempts      int
+	window, drain time.Duration
 }
 
 func (a *app) serviceDeployCommand() *cobra.Command {
@@ -176,9 +180,14 @@ func (a *app) serviceDeployCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if d.upload != "" {
+				if err := a.upload(c.Context(), api, d.upload, &input); err != nil {
+					return err
+				}
+			}
 			service, err := api.DeployService(c.Context(), input)
 			if err != nil {
-				return inFlags(err, d.file)
+				return d.origin.explain(err)
 			}
 			return a.finishService(c.Context(), api, service, d.wait.service(serviceHealthy))
 		},
@@ -188,25 +197,24 @@ func (a *app) serviceDeployCommand() *cobra.Command {
 }
 
 func (d *deployFlags) declare(f *pflag.FlagSet) {
-	f.StringVar(&d.size, "type", "",
-		"launch an instance of this `TYPE` for the service: NANO, MICRO, SMALL, MEDIUM or LARGE")
-	f.StringVar(&d.image, "image", "", "with --type: `IMAGE` for the instance; if unset, minimal")
-	f.StringVar(&d.node, "node", "", "with --type: `NODE` to launch the instance on, by id or uid")
-	f.StringToStringVar(&d.selector, "selector", nil,
-		"with --type: label `KEY=VALUE` that the node must have; may be repeated")
-	f.BoolVar(&d.queue, "queue", false, "with --type: if no node has room, wait for one instead of failing")
+	d.launch.declare(f)
+	f.StringVar(&d.launch.image, "image", "", "`IMAGE` of the new instance; if unset, minimal")
 	f.StringVar(&d.url, "url", "",
 		"`URL` of the service's files: http, https or file; a tar, tar.gz or tar.zst archive, or one executable")
-	f.StringVar(&d.sha256, "sha256", "", "expected SHA-256 `CHECKSUM` of the file at --url")
+	f.StringVar(&d.upload, "upload", "",
+		"`FILE` or directory with the service's files, which is sent to the server; -: standard input")
+	f.StringVar(&d.sha256, "sha256", "", "expected SHA-256 `CHECKSUM` of the file at --url or --upload")
 	d.env.declare(f, "e")
 	f.StringVar(&d.user, "user", "", "`USER` to run as, with an optional :GROUP; if unset, an unprivileged user")
 	f.StringVar(&d.dir, "dir", "",
 		"absolute `PATH` of the working directory in the instance; if unset, the directory of the service's files")
 	f.StringVar(&d.restart, "restart", "",
 		"`WHEN` to restart the service after it exits: always, on-failure or never; if unset, on-failure")
-	f.IntVar(&d.attempts, "restart-attempts", 0,
+	f.Var(amountValue{&d.attempts, "int", readInteger}, "restart-attempts",
 		"maximum `NUMBER` of restarts in --restart-window before the service is FAILED; -1: no limit; if unset, 5")
 	f.DurationVar(&d.window, "restart-window", 0, "time in which --restart-attempts are counted; if unset, 10m")
+	f.BoolVar(&d.onCheck, "restart-on-check", false,
+		"also restart the service when a health check stays CRITICAL, within --restart-attempts")
 	f.DurationVar(&d.drain, "drain-for", 0,
 		"time that the service continues to run after its entries were removed, before it is stopped; if unset, 5s")
 	d.exposeFlags.declare(f)
@@ -229,67 +237,49 @@ func nameAndCommand(c *cobra.Command, args []string) (name string, command []str
 
 // input merges the file and the flags into the input of the API.
 func (d *deployFlags) input(a *app, f *pflag.FlagSet, name string, command []string) (in muster.DeployServiceInput, err error) {
+	d.origin = inputOrigin{flags: f, name: name != "", command: len(command) > 0}
+	var file deployFile
 	if d.file != "" {
-		if in, err = readServiceFile[muster.DeployServiceInput](a.std.In, d.file); err != nil {
+		if file, d.origin.file, err = readDeployFile(a.std.In, d.file); err != nil {
 			return in, err
 		}
 	}
+	in = file.DeployServiceInput
 	if name != "" {
 		in.Name = name
 	}
 	if len(command) > 0 {
 		in.Command = command
 	}
-	d.place(&in)
+	d.program(&in)
+	if err := d.chooseUpload(file.Upload, &in); err != nil {
+		return in, err
+	}
 	if f.Changed("drain-for") {
 		in.DrainFor = &d.drain
 	}
 	if err := d.restarts(f, &in); err != nil {
 		return in, err
 	}
-	if err := d.onto(&in); err != nil {
+	if err := d.onto(f, &in); err != nil {
 		return in, err
 	}
-	env, err := d.env.read(a.std.LookupEnv)
+	env, err := d.env.load(a.std)
 	if err != nil {
 		return in, err
 	}
-	if in.Env == nil {
-		in.Env = muster.Map{}
+	in.Env = overlaid(in.Env, env)
+	if err := d.launch.ontoService(f, &in); err != nil {
+		return in, err
 	}
-	for key, value := range env {
-		in.Env[key] = value
-	}
-	if in.InstanceID == nil && in.Type == nil {
-		return in, usageError(
-			"--instance or --type is missing; name an existing instance, or the type of one to launch")
-	}
-	if in.InstanceID != nil && (in.Type != nil || d.launches()) {
-		return in, usageError(
-			"--type, --image, --node, --selector and --queue are for a new instance; remove them to deploy into %s",
-			*in.InstanceID)
-	}
-	return in, inFlags(in.Validate(), d.file)
+	d.origin.service = in
+	return in, d.origin.explain(in.Validate())
 }
 
-func (d *deployFlags) launches() bool {
-	return d.size != "" || d.image != "" || d.node != "" || len(d.selector) > 0 || d.queue
-}
-
-// place sets the instance, the files and the user.
-func (d *deployFlags) place(in *muster.DeployServiceInput) {
-	if d.size != "" {
-		in.Type = new(muster.InstanceType(strings.ToUpper(d.size)))
-	}
-	if d.node != "" {
-		in.NodeID = &d.node
-	}
-	if len(d.selector) > 0 {
-		in.NodeSelector = d.selector
-	}
-	in.Queue = in.Queue || d.queue
+// program sets the files, the user and the directory.
+func (d *deployFlags) program(in *muster.DeployServiceInput) {
 	for to, text := range map[*string]string{
-		&in.Image: d.image, &in.DeployURL: d.url, &in.SHA256: d.sha256, &in.User: d.user, &in.Dir: d.dir,
+		&in.DeployURL: d.url, &in.SHA256: d.sha256, &in.User: d.user, &in.Dir: d.dir,
 	} {
 		if text != "" {
 			*to = text
@@ -297,9 +287,30 @@ func (d *deployFlags) place(in *muster.DeployServiceInput) {
 	}
 }
 
+// chooseUpload sets d.upload to the path to upload, if any. inFile is the path in the file, which is relative to it.
+func (d *deployFlags) chooseUpload(inFile string, in *muster.DeployServiceInput) error {
+	switch {
+	case d.upload != "" && d.url != "":
+		return usageError("--upload and --url both name the service's files; remove one")
+	case d.upload == "-" && d.file == "-":
+		return usageError("--upload and --file cannot both read standard input; name a file for one of them")
+	case d.upload != "":
+	case d.url != "" || inFile == "":
+		return nil
+	case in.DeployURL != "":
+		return usageError("%w", d.origin.file.Errorf("upload", "deployUrl also names the service's files; remove one"))
+	case filepath.IsAbs(inFile):
+		d.upload = inFile
+	default:
+		d.upload = filepath.Dir(d.file) + "/" + inFile // not cleaned: ./- is a file
+	}
+	in.DeployURL = pendingUpload(in.SHA256)
+	return nil
+}
+
 // restarts sets the restart policy.
 func (d *deployFlags) restarts(f *pflag.FlagSet, in *muster.DeployServiceInput) error {
-	if !f.Changed("restart") && !f.Changed("restart-attempts") && !f.Changed("restart-window") {
+	if !slices.ContainsFunc([]string{"restart", "restart-attempts", "restart-window", "restart-on-check"}, f.Changed) {
 		return nil
 	}
 	if in.Restart == nil {
@@ -311,6 +322,9 @@ func (d *deployFlags) restarts(f *pflag.FlagSet, in *muster.DeployServiceInput) 
 			return usageError("--restart %s is not supported; use always, on-failure or never", quote(d.restart))
 		}
 		in.Restart.When = when
+	}
+	if f.Changed("restart-on-check") {
+		in.Restart.OnCheck = d.onCheck
 	}
 	if f.Changed("restart-attempts") {
 		if d.attempts == 0 {
@@ -325,101 +339,4 @@ func (d *deployFlags) restarts(f *pflag.FlagSet, in *muster.DeployServiceInput) 
 		in.Restart.Window = d.window
 	}
 	return nil
-}
-
-// inFlags replaces API field names in a validation error with flag names, unless a file was used.
-func inFlags(err error, file string) error {
-	e, ok := errors.AsType[*muster.Error](err)
-	if !ok || file != "" || e.Code != muster.Invalid || e.Field == "" {
-		return err
-	}
-	flags := map[string]string{
-		"name": "NAME", "command": "COMMAND", "instanceId": "--instance", "type": "--type", "image": "--image", "nodeId": "--node",
-		"nodeSelector": "--selector", "deployUrl": "--url", "sha256": "--sha256", "env": "--env", "user": "--user", "dir": "--dir",
-		"port": "--port", "publish": "--publish", "checks": "--check", "restart": "--restart", "registerWhenStable": "--register",
-		"stableFor": "--stable-for", "requireReachable": "--require-reachable", "drainFor": "--drain-for", "requestId": "--request-id",
-	}
-	root, below, _ := strings.Cut(e.Field, ".")
-	flag, ok := flags[root]
-	message, isPrefix := strings.CutPrefix(e.Message, e.Field+": ")
-	if !ok || !isPrefix {
-		return err
-	}
-	if below != "" {
-		flag += " " + below
-	}
-	message = strings.NewReplacer("deployUrl", "--url", "; give the service's own as port", "; give the service's own as --port").Replace(message)
-	return &muster.Error{Code: e.Code, Field: e.Field, Message: flag + ": " + message, Details: e.Details, Err: e.Err}
-}
-
-const registerLong = `Register a process that already runs in an instance as a service. muster checks it,
-exposes its port on the node and publishes it in the discovery feed, but never starts or
-stops it. --check, --register and --file work as in muster service deploy; see muster
-service deploy --help.`
-
-const registerExamples = `  muster service register db --instance i-7 --port 5432 --publish any --check kind=tcp,interval=5s --wait`
-
-func (a *app) serviceRegisterCommand() *cobra.Command {
-	var x exposeFlags
-	c := &cobra.Command{
-		Use:     "register [NAME]",
-		Short:   "Register a process that already runs in an instance",
-		Long:    registerLong,
-		Example: registerExamples,
-		RunE: func(c *cobra.Command, args []string) error {
-			if len(args) > 1 || c.ArgsLenAtDash() >= 0 {
-				return usageError(
-					"%s takes only a name: muster does not start this process, so remove the command", c.CommandPath())
-			}
-			input, err := x.announced(a, args)
-			if err != nil {
-				return err
-			}
-			return a.register(c.Context(), input, &x)
-		},
-	}
-	x.declare(c.Flags())
-	return c
-}
-
-func (a *app) register(ctx context.Context, input muster.RegisterServiceInput, x *exposeFlags) error {
-	api, err := a.connect()
-	if err != nil {
-		return err
-	}
-	service, err := api.RegisterService(ctx, input)
-	if err != nil {
-		return inFlags(err, x.file)
-	}
-	return a.finishService(ctx, api, service, x.wait.service(serviceHealthy))
-}
-
-// announced merges the file and the flags into the input of the API.
-func (x *exposeFlags) announced(a *app, args []string) (in muster.RegisterServiceInput, err error) {
-	if x.file != "" {
-		if in, err = readServiceFile[muster.RegisterServiceInput](a.std.In, x.file); err != nil {
-			return in, err
-		}
-	}
-	all := muster.DeployServiceInput{
-		Name: in.Name, Port: in.Port, Publish: in.Publish, Checks: in.Checks, RegisterWhenStable: in.RegisterWhenStable,
-		StableFor: in.StableFor, RequireReachable: in.RequireReachable, RequestID: in.RequestID,
-	}
-	if in.InstanceID != "" {
-		all.InstanceID = &in.InstanceID
-	}
-	if err := x.onto(&all); err != nil {
-		return in, err
-	}
-	if len(args) > 0 {
-		all.Name = args[0]
-	}
-	if all.InstanceID == nil {
-		return in, usageError("--instance is missing; name the instance in which the process runs")
-	}
-	in = muster.RegisterServiceInput{
-		InstanceID: *all.InstanceID, Name: all.Name, Port: all.Port, Publish: all.Publish, Checks: all.Checks,
-		RegisterWhenStable: all.RegisterWhenStable, StableFor: all.StableFor, RequireReachable: all.RequireReachable, RequestID: all.RequestID,
-	}
-	return in, inFlags(in.Validate(), x.file)
 }

@@ -164,7 +164,7 @@ func TestDeploy_RefusesWhatCannotBe(t *testing.T) {
 	const on = "web|--instance|i-1|"
 	for name, c := range map[string]struct{ args, stdin, want string }{
 		"nowhere":                      {"web|--|x", "", "--instance or --type is missing; name an existing instance, or the type of one to launch"},
-		"in two places":                {"web|--instance|i-1|--type|nano|--|x", "", "--type, --image, --node, --selector and --queue are for a new instance; remove them to deploy into i-1"},
+		"in two places":                {"web|--instance|i-1|--type|nano|--|x", "", "an existing instance cannot be changed; remove --type, or deploy into a new instance"},
 		"no name":                      {"--instance|i-1|--|x", "", "NAME: it is empty"},
 		"a long name":                  {strings.Repeat("x", 300) + "|--instance|i-1|--|x", "", "NAME: it has 300 bytes, at most 63 are allowed"},
 		"nothing to run":               {"web|--instance|i-1", "", "COMMAND: there is neither a command nor a --url; say what to run"},
@@ -201,16 +201,15 @@ func TestDeploy_RefusesWhatCannotBe(t *testing.T) {
 		"a file that isn't there":      {on + "--env-file|/nowhere|--|x", "", "--env-file: open /nowhere: no such file or directory"},
 		"no file":                      {"-f|/nowhere", "", "--file: open /nowhere: no such file or directory"},
 		"an empty file":                {"-f|-", "", "--file - is empty; write for example name: web"},
-		"an unknown key":               {"-f|-", "name: web\nprot: 80\n", `--file -: line 2: unknown field "prot"; the names are those of DeployServiceInput in the schema`},
-		"an unknown key of a check":    {"-f|-", "checks:\n- {name: web, intrval: 5s}\n", `line 2: unknown field "intrval"`},
-		"a key twice":                  {"-f|-", "name: web\nname: x\n", `line 2: mapping key "name" already defined`},
-		"a number that is none":        {"-f|-", "port: eighty\n", "line 1: port has to be a whole number"},
-		"a time without a unit":        {"-f|-", "stableFor: 30\n", "line 1: stableFor has to be a time such as 30s"},
-		"a time that is none":          {"-f|-", "stableFor: soon\n", `invalid duration "soon"`},
-		"two documents":                {"-f|-", "name: a\n---\nname: b\n", "has more than one document; use one file per service"},
-		"an interval of 0":             {"-f|-", "checks:\n- {name: a, kind: ttl, interval: 0s}\n", `checks.interval: "0s" is not above 0s; remove it for the default`},
+		"an unknown key":               {"-f|-", "name: web\nprot: 80\n", `--file -: line 2: unknown key "prot"; did you mean port?`},
+		"an unknown key of a check":    {"-f|-", "checks:\n- {name: web, intrval: 5s}\n", `line 2: checks[0]: unknown key "intrval"`},
+		"a key twice":                  {"-f|-", "name: web\nname: x\n", `line 2: name: the key is already defined`},
+		"a number that is none":        {"-f|-", "port: eighty\n", "line 1: port: use a whole number such as 8080"},
+		"a time that is none":          {"-f|-", "stableFor: soon\n", `line 1: stableFor: use a time such as 30s`},
+		"two documents":                {"-f|-", "name: a\n---\nname: b\n", "has more than one document; use one file for each"},
+		"an interval of 0":             {"-f|-", "checks:\n- {name: a, kind: ttl, interval: 0s}\n", `line 2: checks[0].interval: zero is not allowed`},
 		"a list for a map":             {"-f|-", "env: [a, b]\n", "use one KEY: VALUE per line"},
-		"a variable without a value":   {"-f|-", "env: {A: }\n", `the value of "A" is missing; use "" for an empty value`},
+		"a variable without a value":   {"-f|-", "env: {A: }\n", `env.A: the value is missing; use "" for an empty value`},
 		"an alias":                     {"-f|-", "env: &a {A: *a}\n", "line 1: anchors and aliases are not supported; write the value out"},
 		"a map for a text":             {"-f|-", "name: {a: b}\n", "is not a text; quote it"},
 		"no YAML":                      {"-f|-", "a: [", "--file -: "},
@@ -271,6 +270,7 @@ func FuzzDeploy_Clauses(f *testing.F) {
 func FuzzDeploy_File(f *testing.F) {
 	for _, seed := range []string{
 		"name: web\ntype: nano\ncommand: [x]\n", "env: {A: 1, B: |\n  x\n}", "env:\n  A: |\n    x\n", "env: &a {A: *a}", "checks: [{kind: http}]", "- a", "a: b: c", "publish:\n", "restart: {when: x}",
+		"cpus: 1.5\nmemory: 3G\ndisk: 1e9\n", "volumes: [a:/b:ro, {name: c, path: /d}, ~, [x]]", "publish: any/udp",
 		"env: {? [a]: b}", "env: {<<: {A: b}}", "name: !!binary aGk=\n", "{", "\t", "---\n---\n", "name: \"\\x00\"",
 	} {
 		f.Add(seed)
@@ -278,5 +278,7 @@ func FuzzDeploy_File(f *testing.F) {
 	url := anyServer(f)
 	f.Fuzz(func(t *testing.T, text string) {
 		sentOrRefused(t, url, text, "service", "deploy", "--file=-")
+		sentOrRefused(t, url, text, "service", "register", "--file=-")
+		sentOrRefused(t, url, text, "instance", "launch", "--file=-")
 	})
 }

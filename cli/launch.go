@@ -1,42 +1,51 @@
 package cli
 
 import (
+	"cmp"
 	"crypto/rand"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster"
 )
 
+const launchLong = `Launch an instance on a node with enough free resources. Its size is a --type, or --cpus
+and --memory. With a type, these two replace its limits.
+
+--file reads the settings from YAML, with the field names of LaunchInstanceInput in the
+GraphQL schema, and with cpus, memory and disk as the flags take them. Flags override the
+file; volumes, labels and variables are added to those in the file.`
+
 const launchExamples = `  muster instance launch --type NANO --wait
   muster instance launch --type SMALL --name web --env MODE=test --wait -- httpd -f -p 8080
   muster instance launch --type SMALL --volume data:/var/lib/app --volume /srv/shared:/shared:ro
-  muster instance launch --type LARGE --selector zone=a --queue --queue-timeout 10m`
+  muster instance launch --type LARGE --selector zone=a --queue --queue-timeout 10m
+  muster instance launch --cpus 1.5 --memory 3G --disk 10G --label team=shop
+  muster instance launch -f worker.yaml --wait`
 
 type launchFlags struct {
-	size, name, image, node, requestID string
-	env                                environment
-	volumes                            []string
-	labels, selector                   map[string]string
-	disk                               int
-	queue                              bool
-	queueTimeout                       time.Duration
-	wait                               waitFlags
+	instance              instanceFlags
+	name, file, requestID string
+	env                   environment
+	queueTimeout          time.Duration
+	wait                  waitFlags
+	origin                inputOrigin
 }
 
 func (a *app) launchCommand() *cobra.Command {
 	var l launchFlags
 	c := &cobra.Command{
-		Use:     "launch --type TYPE [-- COMMAND...]",
+		Use:     "launch [-- COMMAND...]",
 		Short:   "Launch an instance on a node with enough free resources",
+		Long:    launchLong,
 		Example: launchExamples,
 		RunE: func(c *cobra.Command, args []string) error {
 			if at := c.ArgsLenAtDash(); at > 0 || (at < 0 && len(args) > 0) {
 				return usageError("unexpected argument %s; put the command after --", quote(args[0]))
 			}
-			input, err := l.input(args, a.std.LookupEnv)
+			input, err := l.input(a, c.Flags(), args)
 			if err != nil {
 				return err
 			}
@@ -46,24 +55,17 @@ func (a *app) launchCommand() *cobra.Command {
 			}
 			instance, err := api.LaunchInstance(c.Context(), input)
 			if err != nil {
-				return err
+				return l.explain(err)
 			}
 			return a.finish(c.Context(), api, instance, l.wait.goal(running))
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&l.size, "type", "",
-		"`TYPE`, which sets CPU and memory: NANO, MICRO, SMALL, MEDIUM or LARGE (required)")
+	l.instance.declare(f)
 	f.StringVar(&l.name, "name", "", "`NAME` of the instance; if unset, its id")
-	f.StringVar(&l.image, "image", "minimal", "`IMAGE` for the root file system")
+	f.StringVar(&l.instance.image, "image", muster.DefaultImage, "`IMAGE` for the root file system")
 	l.env.declare(f, "")
-	f.StringToStringVar(&l.labels, "label", nil, "label `KEY=VALUE` of the instance; may be repeated")
-	f.StringToStringVar(&l.selector, "selector", nil, "label `KEY=VALUE` that the node must have; may be repeated")
-	f.StringArrayVar(&l.volumes, "volume", nil,
-		"volume to mount, as `NAME:/PATH` or /HOST/PATH:/PATH; append :ro for read-only; may be repeated")
-	f.IntVar(&l.disk, "disk", 0, "maximum size of the instance's disk, in `MIB`; 0: no limit")
-	f.StringVar(&l.node, "node", "", "`NODE` to launch it on, by id or uid")
-	f.BoolVar(&l.queue, "queue", false, "if no node has room, wait for one instead of failing")
+	f.StringVarP(&l.file, "file", "f", "", "`FILE` with the whole description, as YAML; -: standard input")
 	f.DurationVar(&l.queueTimeout, "queue-timeout", 0, "with --queue: maximum time to wait for a node")
 	f.StringVar(&l.requestID, "request-id", "",
 		"idempotency `KEY`: a repeated request with the same key returns the same instance; if unset, random")
@@ -71,29 +73,45 @@ func (a *app) launchCommand() *cobra.Command {
 	return c
 }
 
-// input returns the flags as the input of the API. It always sets a request id, so that the client can safely retry.
-func (l *launchFlags) input(command []string, lookup func(string) (string, bool)) (muster.LaunchInstanceInput, error) {
-	if l.size == "" {
-		return muster.LaunchInstanceInput{}, usageError("--type is missing; give NANO, MICRO, SMALL, MEDIUM or LARGE")
+// input merges the file and the flags into the input of the API. It always sets a request id, so that the client can
+// safely retry.
+func (l *launchFlags) input(a *app, f *pflag.FlagSet, command []string) (in muster.LaunchInstanceInput, err error) {
+	l.origin = inputOrigin{flags: f, command: len(command) > 0}
+	if l.file != "" {
+		if in, l.origin.file, err = readLaunchFile(a.std.In, l.file); err != nil {
+			return in, err
+		}
 	}
-	env, err := l.env.read(lookup)
+	if err := l.instance.onto(f, &in); err != nil {
+		return in, err
+	}
+	if err := requireSize(&in); err != nil {
+		return in, err
+	}
+	env, err := l.env.load(a.std)
 	if err != nil {
-		return muster.LaunchInstanceInput{}, err
+		return in, err
 	}
-	volumes, err := volumeMounts(l.volumes)
-	if err != nil {
-		return muster.LaunchInstanceInput{}, err
+	in.Name, in.Env = cmp.Or(l.name, in.Name), overlaid(in.Env, env)
+	if l.file == "" || f.Changed("image") || !l.origin.file.Has("image") {
+		in.Image = l.instance.image
 	}
-	input := muster.LaunchInstanceInput{
-		Type: muster.InstanceType(strings.ToUpper(l.size)), Name: l.name, Image: l.image,
-		Command: command, Env: env, Labels: l.labels, NodeSelector: l.selector, Volumes: volumes, DiskLimitMB: l.disk,
-		NodeID: given(l.node), Queue: l.queue, RequestID: l.requestID,
+	if l.file == "" || len(command) > 0 {
+		in.Command = command
 	}
 	if l.queueTimeout != 0 {
-		input.QueueTimeout = &l.queueTimeout
+		in.QueueTimeout = &l.queueTimeout
+	} else if f.Changed("queue-timeout") || f.Changed("queue") && !in.Queue {
+		in.QueueTimeout = nil
 	}
-	if input.RequestID == "" {
-		input.RequestID = rand.Text()
+	in.RequestID = cmp.Or(l.requestID, in.RequestID, rand.Text())
+	return in, l.explain(in.Validate())
+}
+
+// explain adds the line in the file, if there is one, to a validation error.
+func (l *launchFlags) explain(err error) error {
+	if l.file == "" {
+		return err
 	}
-	return input, input.Validate()
+	return l.origin.explain(err)
 }

@@ -221,6 +221,7 @@ func (a *app) printNode(w io.Writer, n *client.Node) {
 		"free", fmt.Sprintf("%d%% CPU, %d MiB", n.Free.CPUPercent, n.Free.MemoryMB),
 		"network", n.Subnet, "images", strings.Join(n.Images, ", "), "volumes", volumeTexts(n.Volumes),
 		"host paths", strings.Join(n.HostPaths, ", "), "labels", pairs(n.Labels),
+		"features", strings.Join(n.Features, ", "),
 		"revision", strconv.FormatInt(n.Revision, 10),
 	)
 	fields(w, a.painter(), shown...)

@@ -1,223 +1,181 @@
 package cli
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
-	"fmt"
 	"io"
-	"os"
-	"regexp"
 	"strings"
-
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/lexer"
-	"github.com/goccy/go-yaml/parser"
-	"github.com/goccy/go-yaml/token"
+	"time"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/textfile"
+	"github.com/muster-cloud/muster/internal/units"
+	"github.com/muster-cloud/muster/internal/yamlfile"
 )
 
-const (
-	maxServiceFile = 1 << 20 // maximum size of the file, in bytes
-	maxComplaint   = 200     // maximum length of a parser error, in characters
-)
+// maxInputFile is the maximum size of the file of a service or an instance, in bytes.
+const maxInputFile = 1 << 20
 
-// readServiceFile parses one YAML document with the field names of the schema. Unknown and duplicate keys are errors.
-// Enumeration values are case-insensitive.
-func readServiceFile[T muster.DeployServiceInput | muster.RegisterServiceInput](stdin io.Reader, name string) (in T, err error) {
-	text, err := readFileOf(stdin, name)
-	if err != nil {
-		return in, err
-	}
-	err = refuseAliases(text)
-	if err == nil { // aliases would be expanded
-		err = refuseZeroIntervals(text)
-	}
-	if err != nil {
-		return in, usageError("--file %s: %w", name, err)
-	}
-	decoder := yaml.NewDecoder(bytes.NewReader(text), yaml.Strict(),
-		yaml.CustomUnmarshaler(mapAsWritten), yaml.CustomUnmarshaler(textAsWritten))
-	switch err := decoder.Decode(&in); {
-	case errors.Is(err, io.EOF):
-		return in, usageError("--file %s is empty; write for example name: web", name)
-	case err != nil:
-		return in, usageError("--file %s: %s; the names are those of %s in the schema", name,
-			cut(yamlComplaint(err), maxComplaint), strings.TrimPrefix(fmt.Sprintf("%T", in), "muster."))
-	}
-	var more any
-	if err := decoder.Decode(&more); !errors.Is(err, io.EOF) {
-		return in, usageError("--file %s has more than one document; use one file per service", name)
-	}
-	switch in := any(&in).(type) {
-	case *muster.DeployServiceInput:
-		if in.Type != nil {
-			*in.Type = muster.InstanceType(strings.ToUpper(string(*in.Type)))
-		}
-		if in.Restart != nil {
-			in.Restart.When = muster.RestartWhen(enumWord(string(in.Restart.When)))
-		}
-		unify(in.Publish, in.Checks)
-	case *muster.RegisterServiceInput:
-		unify(in.Publish, in.Checks)
-	}
-	return in, nil
+// limitKeys are the keys of a file that take limits as the flags of the same names do.
+type limitKeys struct {
+	CPUs   int `json:"cpus"`
+	Memory int `json:"memory"`
+	Disk   int `json:"disk"`
 }
 
-// unify normalizes enumeration values and sets the schema's default protocol.
-func unify(publish *muster.Published, checks []muster.Check) {
-	if publish != nil {
-		if publish.Protocol = muster.PortProtocol(enumWord(string(publish.Protocol))); publish.Protocol == "" {
-			publish.Protocol = muster.TCP
+// onto copies the limits to their fields in the input of the API, which a file can also set directly.
+func (k limitKeys) onto(file *yamlfile.File, cpu, memory, disk *int) error {
+	for _, keys := range [][2]string{{"cpus", "cpuLimit"}, {"memory", "memLimitMb"}, {"disk", "diskLimitMb"}} {
+		if file.Has(keys[0]) && file.Has(keys[1]) {
+			return usageError("%w", file.Errorf(keys[0], "%s sets the same limit; remove one", keys[1]))
 		}
+	}
+	*cpu, *memory, *disk = cmp.Or(k.CPUs, *cpu), cmp.Or(k.Memory, *memory), cmp.Or(k.Disk, *disk)
+	return nil
+}
+
+// readLaunchFile reads the file of `instance launch`.
+func readLaunchFile(stdin io.Reader, name string) (muster.LaunchInstanceInput, *yamlfile.File, error) {
+	var in struct {
+		muster.LaunchInstanceInput
+		limitKeys
+	}
+	file, err := decodeInputFile(stdin, name, &in)
+	if err == nil {
+		err = in.onto(file, &in.CPULimit, &in.MemLimitMB, &in.DiskLimitMB)
+	}
+	return in.LaunchInstanceInput, file, err
+}
+
+// deployFile is the content of the file of `service deploy`.
+type deployFile struct {
+	muster.DeployServiceInput
+	limitKeys
+	Upload string `json:"upload"`
+}
+
+// readDeployFile reads the file of `service deploy`.
+func readDeployFile(stdin io.Reader, name string) (in deployFile, file *yamlfile.File, err error) {
+	if file, err = decodeInputFile(stdin, name, &in); err != nil {
+		return in, nil, err
+	}
+	completeExposure(in.Publish, in.Checks)
+	err = in.onto(file, &in.CPULimit, &in.MemLimitMB, &in.DiskLimitMB)
+	return in, file, err
+}
+
+// readRegisterFile reads the file of `service register`.
+func readRegisterFile(stdin io.Reader, name string) (in muster.RegisterServiceInput, file *yamlfile.File, err error) {
+	file, err = decodeInputFile(stdin, name, &in)
+	completeExposure(in.Publish, in.Checks)
+	return in, file, err
+}
+
+// completeExposure sets the defaults of --publish and --check for keys that a file leaves out.
+func completeExposure(publish *muster.Published, checks []muster.Check) {
+	if publish != nil {
+		publish.Protocol = cmp.Or(publish.Protocol, muster.TCP)
 	}
 	for i := range checks {
-		checks[i].Kind = muster.CheckKind(enumWord(string(checks[i].Kind)))
+		checks[i].Name = cmp.Or(checks[i].Name, strings.ToLower(string(checks[i].Kind)))
 	}
 }
 
-func enumWord(word string) string { return strings.ToUpper(strings.ReplaceAll(word, "-", "_")) }
-
-// refuseAliases refuses aliases, with which a small file can expand without limit.
-func refuseAliases(text []byte) error {
-	for _, t := range lexer.Tokenize(string(text)) {
-		if t.Type == token.AliasType || t.Type == token.AnchorType {
-			return usageError("line %d: anchors and aliases are not supported; write the value out", t.Position.Line)
-		}
+// decodeInputFile parses one YAML document with the field names of the schema. The name - is standard input.
+func decodeInputFile(stdin io.Reader, name string, to any) (file *yamlfile.File, err error) {
+	var text []byte
+	if name == "-" {
+		text, err = textfile.ReadFrom(stdin, "standard input", maxInputFile)
+	} else {
+		text, err = textfile.Read(name, maxInputFile)
 	}
-	return nil
-}
-
-// refuseZeroIntervals refuses an interval of 0, which the input cannot distinguish from a missing one.
-func refuseZeroIntervals(text []byte) error {
-	var spans struct {
-		Checks []struct {
-			Interval, Timeout *string
-		} `yaml:"checks"`
-	}
-	if yaml.Unmarshal(text, &spans) != nil {
-		return nil // the full parser reports the error
-	}
-	for _, c := range spans.Checks {
-		for key, value := range map[string]*string{"interval": c.Interval, "timeout": c.Timeout} {
-			if value != nil && strings.Trim(*value, "0hmnsu.") == "" {
-				return usageError("checks.%s: %s is not above 0s; remove it for the default", key, quote(*value))
-			}
-		}
-	}
-	return nil
-}
-
-// textAsWritten parses a string field and keeps values that look like numbers unchanged, such as 1.50 and 007.
-func textAsWritten(to *string, text []byte) error {
-	body, err := bodyOf(text)
 	if err != nil {
-		return err
+		return nil, usageError("--file: %w", err)
 	}
-	if *to, err = scalarText(body); err != nil {
-		return usageError("a value %w", err)
+	file, err = yamlfile.Decode("--file "+name, text, to, yamlfile.Options{Fields: inputFileRules()})
+	switch {
+	case errors.Is(err, yamlfile.ErrEmpty):
+		return nil, usageError("%w; write for example name: web", err)
+	case err != nil:
+		return nil, usageError("%w", err)
 	}
-	return nil
+	return file, nil
 }
 
-// mapAsWritten is like textAsWritten, for a map of strings.
-func mapAsWritten(to *muster.Map, text []byte) error {
-	body, err := bodyOf(text)
+// inputFileRules returns the rules for the keys of all three files. Zero is refused where the API would replace it by a
+// default, and null is accepted where it means "none".
+func inputFileRules() map[string]yamlfile.Field {
+	none := yamlfile.Field{Nullable: true}
+	size := yamlfile.Enum(instanceTypes()...)
+	size.Nullable = true
+	return map[string]yamlfile.Field{
+		"instanceId": none, "nodeId": none, "deployUrl": none, "sha256": none, "requestId": none, "queueTimeout": none,
+
+		"type":        size,
+		"cpus":        {Example: "1.5", Parse: parsedBy(readCPUs)},
+		"memory":      {Example: "512M", Parse: parsedBy(readMemory)},
+		"disk":        {Example: "10G", Parse: parsedBy(readMiB)},
+		"cpuLimit":    {Example: "150", NonZero: true},
+		"memLimitMb":  {Example: "512", Parse: parsedBy(readMemory)},
+		"diskLimitMb": {Example: "1024", Parse: parsedBy(readMiB)},
+		"volumes":     {Example: "data:/var/lib/app", Parse: parsedBy(readFileVolume)},
+		"image":       {Example: muster.DefaultImage},
+		"name":        {Example: "web"},
+		"upload":      {Example: "./build", NonZero: true},
+		"port":        {Example: "8080", Nullable: true},
+
+		"publish":          {Example: "30080", Nullable: true, Parse: parsedBy(readFilePublished)},
+		"publish.port":     {Example: "30080"},
+		"publish.protocol": yamlfile.Enum(muster.TCP, muster.UDP),
+
+		"checks.name":      {Example: "web", NonZero: true},
+		"checks.kind":      yamlfile.Enum(muster.HTTPCheck, muster.TCPCheck, muster.ExecCheck, muster.TTLCheck),
+		"checks.port":      {Example: "8080"},
+		"checks.status":    {Example: "200"},
+		"checks.interval":  {Example: "10s", NonZero: true},
+		"checks.timeout":   {Example: "5s", NonZero: true},
+		"checks.tries":     {NonZero: true},
+		"checks.failAfter": {NonZero: true},
+		"checks.passAfter": {NonZero: true},
+
+		"restart.when":     yamlfile.Enum(muster.RestartAlways, muster.RestartOnFailure, muster.RestartNever),
+		"restart.backoff":  {Example: "1s", NonZero: true},
+		"restart.longest":  {Example: "1m", NonZero: true},
+		"restart.window":   {Example: "10m", NonZero: true},
+		"restart.attempts": {Example: "5, -1 for no limit, when: never for no restarts", NonZero: true},
+
+		"registerWhenStable.port": {Example: "8080"},
+		"registerWhenStable.ttl":  {Example: "30s", Parse: parsedBy(readFileTTL)},
+	}
+}
+
+// parsedBy adapts a parser to yamlfile.Field.
+func parsedBy[T any](parse func(string) (T, error)) func(string) (any, error) {
+	return func(text string) (any, error) { return parse(text) }
+}
+
+// readFileVolume parses the syntax of --volume, with an error that does not repeat the text.
+func readFileVolume(text string) (muster.VolumeMount, error) {
+	mounts, err := volumeMounts([]string{text})
 	if err != nil {
-		return err
+		return muster.VolumeMount{}, errors.New(
+			"use NAME:/PATH or /HOST/PATH:/PATH, optionally followed by :ro, such as data:/var/lib/app")
 	}
-	var entries []*ast.MappingValueNode
-	switch body := body.(type) {
-	case *ast.MappingNode:
-		entries = body.Values
-	case *ast.MappingValueNode:
-		entries = []*ast.MappingValueNode{body}
-	default:
-		return usageError("use one KEY: VALUE per line")
-	}
-	*to = muster.Map{}
-	for _, entry := range entries {
-		key := entry.Key.GetToken().Value
-		if (*to)[key], err = scalarText(entry.Value); err != nil {
-			return usageError("the value of %s %w", quote(key), err)
-		}
-	}
-	return nil
+	return mounts[0], nil
 }
 
-func bodyOf(text []byte) (ast.Node, error) {
-	file, err := parser.ParseBytes(text, 0)
-	if err != nil {
-		return nil, err
+// readFilePublished parses the syntax of --publish, with an error that does not repeat the text.
+func readFilePublished(text string) (muster.Published, error) {
+	p, err := readPublished(text)
+	if err != nil || text == "" {
+		return p, errors.New("use a port of the node such as 30080 or 30053/udp, or any for a free one")
 	}
-	if len(file.Docs) != 1 {
-		return nil, usageError("it has to be one value")
-	}
-	return file.Docs[0].Body, nil
+	return p, nil
 }
 
-func scalarText(node ast.Node) (string, error) {
-	switch n := node.(type) {
-	case *ast.LiteralNode:
-		return n.Value.Value, nil
-	case *ast.StringNode:
-		return n.Value, nil
-	case *ast.NullNode:
-		return "", usageError(`is missing; use "" for an empty value`)
-	case ast.ScalarNode:
-		return n.GetToken().Value, nil
+func readFileTTL(text string) (time.Duration, error) {
+	if units.IsNever(text) {
+		return muster.RegistrationTTLForever, nil
 	}
-	return "", usageError("is not a text; quote it")
-}
-
-// mistyped matches the decoder's error for a value of the wrong type.
-var mistyped = regexp.MustCompile(`^cannot unmarshal (\w+) into Go (?:struct field \w+\.(\w+)|value) of type (.*)$`)
-
-// yamlComplaint returns a decoder error as one line, without the quoted lines of the file, which may contain secrets.
-func yamlComplaint(err error) string {
-	plain, ok := errors.AsType[yaml.Error](err)
-	if !ok {
-		line, _, _ := strings.Cut(err.Error(), "\n")
-		return strings.TrimPrefix(line, "time: ")
-	}
-	message := plain.GetMessage()
-	if m := mistyped.FindStringSubmatch(message); m != nil {
-		wanted := "of another type"
-		switch m[3] {
-		case "time.Duration":
-			wanted = "a time such as 30s"
-		case "int":
-			wanted = "a whole number"
-		case "bool":
-			wanted = "true or false"
-		}
-		message = strings.TrimSpace(fmt.Sprintf("%s has to be %s",
-			strings.ToLower(m[2][:min(1, len(m[2]))])+m[2][min(1, len(m[2])):], wanted))
-	}
-	if at := plain.GetToken(); at != nil {
-		return fmt.Sprintf("line %d: %s", at.Position.Line, message)
-	}
-	return message
-}
-
-// readFileOf reads a file of at most maxServiceFile bytes; - is standard input.
-func readFileOf(stdin io.Reader, name string) ([]byte, error) {
-	source := stdin
-	if name != "-" {
-		file, err := os.Open(name)
-		if err != nil {
-			return nil, usageError("--file: %w", err)
-		}
-		defer file.Close()
-		source = file
-	}
-	text, err := io.ReadAll(io.LimitReader(source, maxServiceFile+1))
-	if err != nil {
-		return nil, fmt.Errorf("--file %s: %w", name, err)
-	}
-	if len(text) > maxServiceFile {
-		return nil, usageError("--file %s is larger than %d bytes", name, maxServiceFile)
-	}
-	return text, nil
+	return units.Duration(text)
 }

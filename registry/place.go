@@ -115,12 +115,20 @@ func disk(machine string) string { return machine[:max(strings.LastIndexByte(mac
 
 // noCapacity returns the error with the reasons why no node fits.
 func noCapacity(i *muster.Instance, v scheduler.Verdict) *muster.Error {
-	e := muster.Errorf(muster.NoCapacity, "no node fits a %s instance of the image %q: see each node's reason; add a node, or launch with queue: true to wait", i.Type, i.BaseImage)
+	limits := fmt.Sprintf("%d %% of a core, %d MiB", i.CPULimit, i.MemLimitMB)
+	kind, smaller := "a "+string(i.Type)+" instance", "choose a smaller type"
+	sized := kind + " (" + limits + ")"
+	if preset, _ := i.Type.Info(); preset.CPULimit != i.CPULimit || preset.MemLimitMB != i.MemLimitMB {
+		sized = "an instance (" + limits + ")"
+		kind, smaller = sized, "request less CPU or memory"
+	}
+	e := muster.Errorf(muster.NoCapacity, "no node fits %s of the image %q: see each node's reason; add a node, or "+
+		"launch with queue: true to wait", kind, i.BaseImage)
 	switch {
 	case len(v.Refusals) == 0:
 		e.Message = "no node is registered: start an agent, or launch with queue: true to wait for one"
 	case v.Never:
-		e.Message = fmt.Sprintf("no node is large enough for a %s instance (%d %% of a core, %d MiB): add a larger node, or choose a smaller type", i.Type, i.CPULimit, i.MemLimitMB)
+		e.Message = fmt.Sprintf("no node is large enough for %s: add a larger node, or %s", sized, smaller)
 	}
 	listed := v.Refusals[:min(len(v.Refusals), listedRefusals)]
 	e.Details = map[string]any{"nodes": slices.Clone(listed), "nodeCount": len(v.Refusals)}

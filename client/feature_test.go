@@ -1,0 +1,80 @@
+package client_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/vektah/gqlparser/v2"
+	"github.com/vektah/gqlparser/v2/ast"
+	"github.com/vektah/gqlparser/v2/gqlerror"
+	"github.com/vektah/gqlparser/v2/validator"
+	"github.com/vektah/gqlparser/v2/validator/rules"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
+)
+
+// upgradable validates documents and variables with a schema that a test can replace.
+type upgradable struct {
+	schema   atomic.Pointer[ast.Schema]
+	accepted atomic.Value // the last valid document with its variables
+}
+
+func (s *upgradable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var in struct {
+		Query     string
+		Variables map[string]any
+	}
+	_ = json.NewDecoder(r.Body).Decode(&in)
+	document, refused := gqlparser.LoadQueryWithRules(s.schema.Load(), in.Query, rules.NewDefaultRules())
+	if refused == nil {
+		if _, err := validator.VariableValues(s.schema.Load(), document.Operations[0], in.Variables); err != nil {
+			refused = gqlerror.List{gqlerror.WrapIfUnwrapped(err)}
+		}
+	}
+	w.Header().Set("Content-Type", "application/json")
+	if refused != nil {
+		_ = json.NewEncoder(w).Encode(map[string]any{"errors": refused})
+		return
+	}
+	text, _ := json.Marshal(in)
+	s.accepted.Store(string(text))
+	_, _ = w.Write([]byte(`{"data":{"registerNode":{},"reportInstances":{},"assignments":{}}}`))
+}
+
+func TestClient_UsesFeaturesAsSoonAsTheServerIsUpgraded(t *testing.T) {
+	s := &upgradable{}
+	s.schema.Store(releasedSchema(t))
+	server := httptest.NewServer(s)
+	defer server.Close()
+	c, err := client.New(client.Options{URL: server.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	_, err = c.RegisterNode(t.Context(), muster.RegisterNodeInput{Role: muster.Compute, Features: muster.Features()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = c.LaunchInstance(t.Context(), muster.LaunchInstanceInput{Type: muster.Nano, CPULimit: 150})
+	if err == nil || !strings.Contains(err.Error(), "cpuLimit: the server is older than this client") {
+		t.Errorf("a launch with a newer field returned %v", err)
+	}
+	for _, upgraded := range []bool{false, true} {
+		if upgraded {
+			s.schema.Store(gqlparser.MustLoadSchema(&ast.Source{Input: read(t, "../schema.graphqls")}))
+		}
+		_, err := c.ReportInstances(t.Context(), muster.ReportInstancesInput{Features: muster.Features()})
+		if err != nil || strings.Contains(s.accepted.Load().(string), muster.FeatureUploads) != upgraded {
+			t.Errorf("upgraded %t: the report was %s: %v", upgraded, s.accepted.Load(), err)
+		}
+		_, err = c.Assignments(t.Context(), "n-1", 1)
+		if err != nil || strings.Contains(s.accepted.Load().(string), "onCheck") != upgraded {
+			t.Errorf("upgraded %t: the query was %s: %v", upgraded, s.accepted.Load(), err)
+		}
+	}
+}

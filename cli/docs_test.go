@@ -102,7 +102,7 @@ func TestDocs_CommandsAreThere(t *testing.T) {
 				continue // COMMAND stands for any
 			}
 			count++
-			code, out, said := run(nil, append(args, "--help")...)
+			code, out, said := run(nil, append(args, "--help", "--help")...) // a last flag may take one as its value
 			usage := regexp.MustCompile(`(?m)^Usage:\n  (muster.*)$`).FindStringSubmatch(out)
 			switch {
 			case code != 0:

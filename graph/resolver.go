@@ -15,6 +15,7 @@ type Resolver struct{ registry *registry.Registry }
 // and `initial`.
 func NewSchema(r *registry.Registry) graphql.ExecutableSchema {
 	return generated.NewExecutableSchema(generated.Config{
+		Schema:     portable(generated.NewExecutableSchema(generated.Config{}).Schema()),
 		Resolvers:  &Resolver{r},
 		Directives: generated.DirectiveRoot{Auth: gate{r}.auth},
 	})

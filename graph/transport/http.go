@@ -52,6 +52,11 @@ func (h *Handler) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		x.refuseMethod("GET, POST", "the method %s is not served; use POST", r.Method)
 		return
 	}
+	if r.Header.Get("Sec-WebSocket-Key") != "" { // before authentication: browsers send their key after the upgrade
+		x.refuse(muster.Errorf(muster.Invalid, "the WebSocket handshake arrived without its upgrade; configure the "+
+			"proxy in front of the server to forward the headers Upgrade and Connection with HTTP/1.1"))
+		return
+	}
 	principal, err := h.options.Authenticate(r.Context(), r, nil)
 	if err != nil {
 		if muster.CodeOf(err) == muster.Unauthenticated {
@@ -106,11 +111,22 @@ func (x *exchange) read() (params graphql.RawParams, size int, release func(), o
 func (x *exchange) complete(params graphql.RawParams, size int, release func()) (graphql.RawParams, int, func(), bool) {
 	if params.Query == "" {
 		release()
-		x.refuse(muster.InvalidField("query", "it is missing; set it to the text of the GraphQL document"))
+		x.refuseNoQuery(params)
 		return params, 0, nil, false
 	}
 	params.Headers = x.r.Header
 	return params, size, release, true
+}
+
+// refuseNoQuery responds to a request without a document. A client that has sent only the hash of a persisted query
+// recognises the exact message, and sends the full text from then on.
+func (x *exchange) refuseNoQuery(params graphql.RawParams) {
+	if params.Extensions["persistedQuery"] != nil {
+		x.reject(x.h.failure(x.r.Context(),
+			&muster.Error{Code: muster.Invalid, Field: "query", Message: "PersistedQueryNotSupported"}))
+		return
+	}
+	x.refuse(muster.InvalidField("query", "it is missing; set it to the text of the GraphQL document"))
 }
 
 func queryParams(raw string) (graphql.RawParams, error) {

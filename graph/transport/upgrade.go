@@ -33,7 +33,8 @@ func (h *Handler) newUpgrader() *websocket.Upgrader {
 			e := muster.Errorf(muster.Invalid, "%w", reason)
 			if status == http.StatusForbidden {
 				e = muster.Errorf(muster.Forbidden,
-					"this page's origin may not connect to the server; allow it in the server's settings")
+					"this page's origin may not connect to the server; allow it in the server's settings, "+
+						"or configure a proxy to forward the header Host with its port")
 			}
 			refuseUpgrade(w, r, status, e)
 		},
@@ -41,10 +42,11 @@ func (h *Handler) newUpgrader() *websocket.Upgrader {
 }
 
 // SameOrigin accepts programs, which send no Origin header, and web pages of the server's own host or of an allowed
-// origin.
+// origin. A proxy may have changed Host, so the browser's own verdict in Sec-Fetch-Site, which pages cannot set, is
+// accepted too.
 func (h *Handler) SameOrigin(r *http.Request) bool {
 	origin := r.Header.Get("Origin")
-	if origin == "" || slices.Contains(h.options.Origins, origin) {
+	if origin == "" || slices.Contains(h.options.Origins, origin) || r.Header.Get("Sec-Fetch-Site") == "same-origin" {
 		return true
 	}
 	u, err := url.Parse(origin)

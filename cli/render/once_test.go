@@ -173,7 +173,7 @@ func TestOnce_IncompleteAnswer(t *testing.T) {
 	k.good(1) // nothing is there yet: better than nothing
 	want := k.read()
 	k.source.set(entries(2)...)
-	refused(t, k.once(), render.Refused, "as of 2026-11-30 01:02:03 UTC", "--allow-incomplete")
+	refused(t, k.once(), render.Refused, "as of 2026-11-30T01:02:03Z", "--allow-incomplete")
 	if k.read() != want {
 		t.Error("it was overwritten")
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"time"
 )
 
 // output is the state of a target.
@@ -14,6 +15,7 @@ type output struct {
 	begun   bool  // it was rendered or found unchanged at least once
 	calls   Calls // lookup counts of the new text
 	changed bool  // the new text is in place and needs a reload
+	retried bool  // the last reload failed
 }
 
 // render updates the file of a target, including its check. If the file changed, the caller has to run the reload.
@@ -49,7 +51,7 @@ func (o *output) judge(a *Answer, there bool, calls Calls) error {
 	if !o.begun && !a.Complete && !o.AllowIncomplete {
 		return failure(Refused, o.Output, nil,
 			"the server cannot reach the feed, and entries from other publishers are as of %s; the file is unchanged: use --allow-incomplete to accept this",
-			a.AsOf.UTC().Format("2006-01-02 15:04:05 MST"))
+			a.AsOf.UTC().Format(time.RFC3339))
 	}
 	return o.guard(o.file.Entries, calls)
 }
@@ -76,7 +78,9 @@ func (o *output) bring(ctx context.Context, text []byte, log *slog.Logger) error
 		if err != nil {
 			return err
 		}
-		log.Info("the check succeeded", withOutput(said, "file", o.Output)...)
+		if !o.retried { // retries would fill the log
+			log.Info("the check succeeded", withOutput(said, "file", o.Output)...)
+		}
 		if placed {
 			return nil
 		}

@@ -153,6 +153,7 @@ func withOutput(said string, attrs ...any) []any {
 // settled completes an update after the reload: it makes the new text permanent, or restores the old one after a
 // failure.
 func (o *output) settled(said string, failed error) error {
+	o.retried = failed != nil
 	if failed == nil {
 		return o.finish()
 	}

@@ -3,6 +3,7 @@ package render
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
@@ -16,6 +17,8 @@ import (
 const (
 	firstPause   = 2 * time.Second
 	longestPause = time.Minute
+	// longestCommandPause applies after a failed check or reload.
+	longestCommandPause = 10 * time.Second
 )
 
 // Run renders all files now and after each change, until ctx ends or the server permanently refuses the watch. Failures
@@ -50,18 +53,30 @@ func (r *Renderer) keep(ctx context.Context, f *feed) error {
 				return err
 			}
 		}
+		began := time.Now()
 		err := r.follow(ctx, f)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		again = nil
-		if err != nil {
-			again = time.After(pauses.NextBackOff())
-		} else {
+		switch {
+		case err == nil:
+			again = nil
 			pauses.Reset()
+		case slices.ContainsFunc(Problems(err), commandFailed):
+			// A stopped load balancer starts with the old file, so the pause must not grow with the length of the
+			// outage. It grows with the cost of an attempt instead.
+			again = time.After(min(max(firstPause, 4*time.Since(began)), longestCommandPause))
+		default:
+			again = time.After(pauses.NextBackOff())
 		}
 		last = r.tell(err, last)
 	}
+}
+
+// commandFailed reports whether a problem is a failed check or reload. Both can depend on a running load balancer.
+func commandFailed(problem error) bool {
+	e, ok := errors.AsType[*Error](problem)
+	return ok && (e.Kind == CheckFailed || e.Kind == ReloadFailed)
 }
 
 // settle waits until changes pause for Options.Quiet, at most for Options.Longest.

@@ -138,6 +138,34 @@ func TestRun_TriesAgainWhatFailed(t *testing.T) {
 	})
 }
 
+func TestRun_ReloadsWithinSecondsAfterALongOutage(t *testing.T) {
+	for _, failing := range []string{"check", "reload"} {
+		t.Run(failing, func(t *testing.T) {
+			k := watched(t)
+			up := filepath.Join(k.dir, "up")
+			if failing == "check" {
+				k.target.Check = "test -e " + up
+			} else {
+				k.target.Reload = "test -e " + up
+			}
+			synctest.Test(t, func(t *testing.T) {
+				k.source.set(entries(1)...)
+				defer k.following()()
+				time.Sleep(40 * time.Second)
+				synctest.Wait()
+				if err := os.WriteFile(up, nil, 0o600); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(2 * time.Second)
+				synctest.Wait()
+				if got := k.read(); got != "10.0.0.1:8080\n" {
+					t.Errorf("the file has %q", got)
+				}
+			})
+		})
+	}
+}
+
 func TestRun_GuardHoldsUntilEnoughAreBack(t *testing.T) {
 	k := watched(t)
 	synctest.Test(t, func(t *testing.T) {

@@ -201,7 +201,7 @@ func printManifest(w io.Writer, m *backup.Manifest) {
 	}
 	fields(
 		w, unpainted,
-		"created", m.CreatedAt.Local().Format(time.DateTime)+", "+ago(time.Now(), m.CreatedAt)+" ago",
+		"created", timestamp(m.CreatedAt)+", "+ago(time.Now(), m.CreatedAt)+" ago",
 		"by", "muster "+m.Version,
 		"cluster", m.Cluster, "revision", fmt.Sprint(m.Revision),
 		"nodes", fmt.Sprint(m.Nodes), "instances", fmt.Sprint(m.Instances),

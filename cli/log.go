@@ -19,7 +19,7 @@ func (l *logSettings) declare(f *pflag.FlagSet, standard slog.Level) {
 }
 
 func (l *logSettings) open(w io.Writer) (*slog.Logger, error) {
-	options := &slog.HandlerOptions{Level: l.level}
+	options := &slog.HandlerOptions{Level: l.level, ReplaceAttr: logInUTC}
 	switch l.format {
 	case "text":
 		return slog.New(slog.NewTextHandler(w, options)), nil

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -91,7 +90,7 @@ func (a *app) printFeedEvent(e client.Event) error {
 	if reason == string(muster.EntryRegistered) { // the action already says this
 		reason = ""
 	}
-	line := fmt.Sprintf("%s  %-8s  %-20s  %-21s  priority %s", e.At.Local().Format(time.TimeOnly), told.Action,
+	line := fmt.Sprintf("%s  %-8s  %-20s  %-21s  priority %s", timestamp(e.At), told.Action,
 		r.Cluster+"/"+r.Protocol+"/"+r.Service, reachedAt(r), strconv.Itoa(r.Priority))
 	for _, more := range []struct{ name, value string }{
 		{"ttl ", shortDuration(r.Ttl)}, {"from ", publisherOf(r)}, {"", annotationsOf(r)}, {"because: ", reason},

@@ -192,12 +192,12 @@ func (a *app) printEventLine(e client.Event) error {
 	if e.Left {
 		status += " (gone)"
 	}
-	line := fmt.Sprintf("%s  %-8s  %-10s  %s", e.At.Local().Format(time.TimeOnly), e.Kind, nameOf(e), status)
+	line := fmt.Sprintf("%s  %-8s  %-10s  %s", timestamp(e.At), e.Kind, nameOf(e), status)
 	if e.Reason != "" {
 		line += "  " + oneLine(e.Reason)
 	}
 	if e.Condition != nil && e.Condition.Until != nil {
-		line += "; until " + e.Condition.Until.Local().Format(time.TimeOnly) + " at the latest"
+		line += "; until " + timestamp(*e.Condition.Until) + " at the latest"
 	}
 	_, err := fmt.Fprintln(a.std.Out, line)
 	return err

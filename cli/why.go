@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -126,7 +125,7 @@ func (w *answer) gone(ctx context.Context, api *client.Client, missing error) er
 	last := w.Changes[0]
 	w.Kind = strings.ToLower(string(last.Kind))
 	w.Summary = fmt.Sprintf("%s has been gone since %s; these are its last changes in the change log",
-		w.ID, last.At.Local().Format(time.DateTime))
+		w.ID, timestamp(last.At))
 	w.because("%s: %s, by %s", last.Status, last.Reason, last.Actor)
 	for _, c := range w.Changes { // an earlier failure is the cause
 		if failed(c.Status) {
@@ -164,7 +163,7 @@ func (a *app) printAnswer(w io.Writer, said *answer) {
 	t := &table{paint: color, whole: []int{0, 1, 2}}
 	t.add("AT", "FROM", "TO", "BY", "REASON")
 	for _, c := range said.Changes {
-		t.add(c.At.Local().Format(time.DateTime), c.PreviousStatus, c.Status, c.Actor, c.Reason)
+		t.add(timestamp(c.At), c.PreviousStatus, c.Status, c.Actor, c.Reason)
 	}
 	t.print(w)
 }

@@ -84,6 +84,6 @@ func notEnding(out []muster.NodeCondition, v View, n *muster.Node) []muster.Node
 	return append(out, muster.NodeCondition{
 		Code: muster.InstancesNotEnding, Fix: "systemctl restart muster-agent",
 		Message: fmt.Sprintf("%s until the agent of the node responds: the node has been UNHEALTHY since %s; if the machine will not return, run muster node remove %s",
-			which, n.StatusSince.UTC().Format(time.DateTime+" UTC"), n.ID),
+			which, n.StatusSince.UTC().Format(time.RFC3339), n.ID),
 	})
 }

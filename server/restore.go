@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/backup"
@@ -106,7 +107,7 @@ func openRestored(ctx context.Context, dir string, m *backup.Manifest) error {
 		return err
 	}
 	return store.BeginEpoch(ctx, dir,
-		fmt.Sprintf("a backup of %s was restored", m.CreatedAt.Format("2006-01-02 15:04:05 MST")))
+		fmt.Sprintf("a backup of %s was restored", m.CreatedAt.UTC().Format(time.RFC3339)))
 }
 
 func examineRestored(ctx context.Context, dir string) error {

@@ -57,9 +57,11 @@ func (p *Probe) http(ctx context.Context, c muster.Check) Outcome {
 
 // judge compares a response with the expected status and body.
 func judge(c muster.Check, response *http.Response, body string, took time.Duration) Outcome {
-	output := fmt.Sprintf("%s in %s\n%s", muster.Printable(response.Status, 100),
-		took, muster.Printable(body, shownBody))
-	code := response.StatusCode
+	code, status := response.StatusCode, muster.Printable(response.Status, 100)
+	if to, _, _ := strings.Cut(response.Header.Get("Location"), "?"); to != "" && code/100 == 3 {
+		status += " (redirect to " + muster.Printable(to, 200) + ")" // without the query, which can hold secrets
+	}
+	output := fmt.Sprintf("%s in %s\n%s", status, took, muster.Printable(body, shownBody))
 	switch {
 	case c.Status != 0 && code != c.Status:
 		return Outcome{muster.CheckCritical, fmt.Sprintf("expected status %d, got %s", c.Status, output)}

@@ -73,7 +73,7 @@ func TestProbe_HTTP(t *testing.T) {
 		"bad":                     {plain, muster.Check{Path: "/bad"}, muster.CheckCritical, "500 Internal Server Error in "},
 		"bad as expected":         {plain, muster.Check{Path: "/bad", Status: 500}, muster.CheckOK, "500 "},
 		"well where bad expected": {plain, muster.Check{Status: 500}, muster.CheckCritical, "status 500, got 200 OK"},
-		"moved, and not followed": {plain, muster.Check{Path: "/moved"}, muster.CheckOK, "302 Found"},
+		"moved, and not followed": {plain, muster.Check{Path: "/moved"}, muster.CheckOK, "302 Found (redirect to /bad)"},
 		"hanging":                 {plain, muster.Check{Path: "/hangs", Timeout: 100 * time.Millisecond}, muster.CheckCritical, "timed out after 100ms"},
 		"cut":                     {plain, muster.Check{Path: "/cut"}, muster.CheckCritical, "200 OK, but its body cannot be read: unexpected EOF"},
 		"endless":                 {plain, muster.Check{Path: "/endless"}, muster.CheckOK, "200 OK in "},

@@ -74,8 +74,8 @@ func drainText(d *client.Drain) string {
 func (a *app) awaitDrained(ctx context.Context, api *client.Client, n *client.Node, timeout time.Duration) (*client.Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	uid := n.UID
-	err := api.WatchNodes(ctx, nil, client.WatchOptions{}, func(e client.Event) error {
+	uid, reported := n.UID, false
+	each := func(e client.Event) error {
 		if e.Node == nil || e.Node.UID != uid {
 			return nil
 		}
@@ -83,7 +83,8 @@ func (a *app) awaitDrained(ctx context.Context, api *client.Client, n *client.No
 		switch {
 		case e.Type == muster.EventChange:
 			_, _ = fmt.Fprintf(a.std.Err, "%s: %s\n", n.ID, oneLine(e.Reason))
-		case n.Drain != nil && n.Drain.Stopping && n.Drain.Done == nil: // since before the watch began
+		case n.Drain != nil && n.Drain.Stopping && n.Drain.Done == nil && !reported: // its change was not watched
+			reported = true
 			_, _ = fmt.Fprintf(a.std.Err, "%s: the drain's deadline has passed: stopping the remaining instances\n",
 				n.ID)
 		}
@@ -91,7 +92,9 @@ func (a *app) awaitDrained(ctx context.Context, api *client.Client, n *client.No
 			return errDecided
 		}
 		return nil
-	})
+	}
+	err := api.WatchNodes(ctx, nil, client.WatchOptions{}, each)
+	err = pollNode(api, uid).after(ctx, err, each)
 	switch {
 	case errors.Is(err, errDecided) && n.Drain != nil && n.Drain.Done != nil:
 		return n, nil

@@ -16,6 +16,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/textfile"
 	"github.com/muster-cloud/muster/keyfile"
 	"github.com/muster-cloud/muster/local"
 	"github.com/muster-cloud/muster/registry/auth"
@@ -24,6 +25,9 @@ import (
 // keyVariable is the environment variable for an access key. There is no such flag, because other users can see the
 // command lines of processes.
 const keyVariable = "MUSTER_KEY"
+
+// maxCAFile is the maximum size of a file with certificates, in bytes.
+const maxCAFile = 16 << 20
 
 // endpoint is the server that a command connects to, with the credentials for it.
 type endpoint struct {
@@ -94,7 +98,7 @@ func (a *app) chooseServer() (*endpoint, *configContext, error) {
 		return &endpoint{url: a.server, named: named}, nil, nil
 	case !named:
 		return &endpoint{url: context.Server, named: true}, context, nil
-	case sameServer(a.server, context.Server):
+	case context.covers(a.server):
 		return &endpoint{url: a.server, named: true}, context, nil
 	case serverGiven && contextGiven:
 		return nil, nil, usageError(
@@ -104,6 +108,7 @@ func (a *app) chooseServer() (*endpoint, *configContext, error) {
 }
 
 func (a *app) chooseContext() (*configContext, error) {
+	server, _ := a.std.LookupEnv(variableOf("server"))
 	s, err := a.load()
 	switch {
 	case errors.Is(err, fs.ErrPermission) && a.context == "": // HOME can belong to another user after su or sudo
@@ -112,6 +117,8 @@ func (a *app) chooseContext() (*configContext, error) {
 		return nil, err
 	case a.context != "":
 		return s.require(a.context)
+	case s.Current != "" && !a.serverGiven && server == "": // a misspelled name must not select the default server
+		return s.require(s.Current)
 	}
 	return s.find(s.Current), nil
 }
@@ -166,7 +173,7 @@ func (a *app) findKey(t *endpoint, context *configContext) error {
 		return t.useKey(text, keyVariable)
 	}
 	if a.keyFile != "" {
-		text, err := keyfile.Read(a.keyFile)
+		text, err := keyfile.ReadText(a.keyFile)
 		if errors.Is(err, fs.ErrNotExist) {
 			return usageError("there is no key file %s; see --key-file", a.keyFile)
 		}
@@ -189,7 +196,7 @@ func (a *app) findKey(t *endpoint, context *configContext) error {
 
 // useAdminKey uses the ADMIN key that a local server created at its first start.
 func (t *endpoint) useAdminKey(path string) error {
-	text, err := keyfile.Read(path)
+	text, err := keyfile.ReadText(path)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		t.note = fmt.Sprintf("only the user of the server on this machine can read %s", path)
@@ -220,7 +227,7 @@ func (a *app) findTrust(t *endpoint, context *configContext) (err error) {
 	var text []byte
 	switch {
 	case a.caFile != "":
-		if text, err = os.ReadFile(a.caFile); err != nil {
+		if text, err = textfile.Read(a.caFile, maxCAFile); err != nil {
 			return usageError("--ca cannot be read: %w", err)
 		}
 	case context != nil && context.CA != "":

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"context"
 	"crypto/x509"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/textfile"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -26,6 +26,7 @@ the certificates of its authority with --ca, or the pin that muster ca show prin
 the server with --ca-pin. On a terminal, you can also compare the pin when asked.`
 
 const loginExamples = `  muster login https://ops.example:9000
+  muster login https://ops.example/muster   # behind a reverse proxy
   muster login https://10.0.0.1:9000 --name prod --ca ca.crt <key`
 
 // loginFlags are the flags of `login`. Certificates come from the shared flag --ca.
@@ -52,6 +53,7 @@ func (a *app) login(ctx context.Context, address string, flags loginFlags) error
 	if err != nil {
 		return err
 	}
+	at += serverPath(address)
 	s, err := a.load()
 	if err != nil {
 		return err
@@ -129,8 +131,8 @@ func (a *app) askForKey(ctx context.Context, server string) (string, error) {
 
 // firstWord reads one line of at most 4 KiB.
 func firstWord(in io.Reader) (string, error) {
-	line, err := bufio.NewReader(io.LimitReader(in, 4096)).ReadString('\n')
-	if err != nil && err != io.EOF { //nolint:errorlint // io.Reader's own contract
+	line, err := textfile.FirstLine(in, 4096)
+	if err != nil {
 		return "", fmt.Errorf("read the access key: %w", err)
 	}
 	return line, nil
@@ -167,7 +169,7 @@ func (a *app) trustServer(ctx context.Context, server, pin string) (string, erro
 	case a.caFile != "" && pin != "":
 		return "", usageError("--ca and --ca-pin cannot be combined; remove one of them")
 	case a.caFile != "":
-		text, err := os.ReadFile(a.caFile)
+		text, err := textfile.Read(a.caFile, maxCAFile)
 		if err != nil {
 			return "", usageError("--ca cannot be read: %w", err)
 		}

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,7 +28,7 @@ func (a *app) playgroundCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			url, err := linkOf(a.endpoint.url, link)
+			url, err := linkOf(api.URL(), link)
 			if err != nil {
 				return err
 			}
@@ -42,8 +43,11 @@ func (a *app) playgroundCommand() *cobra.Command {
 	return c
 }
 
-// linkOf returns the absolute URL of a sign-in link.
-func linkOf(server string, link *client.SignIn) (string, error) {
-	at, err := origin(server)
+// linkOf returns the absolute URL of a sign-in link, given the URL of the API.
+func linkOf(api string, link *client.SignIn) (string, error) {
+	at, err := origin(api)
+	if strings.HasSuffix(api, "/graphql") {
+		at += serverPath(api)
+	}
 	return at + link.Path, err
 }

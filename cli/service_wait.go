@@ -135,11 +135,14 @@ func (w *serviceWaiting) await(ctx context.Context, api *client.Client, s *clien
 	watches, ctx := errgroup.WithContext(ctx)
 	watches.Go(func() error { return watch.awaitStart(ctx) })
 	watches.Go(func() error {
-		return api.WatchServices(ctx, &muster.ServiceFilter{InstanceID: &s.InstanceID, Name: &s.Name}, client.WatchOptions{}, watch.onService)
+		filter := &muster.ServiceFilter{InstanceID: &s.InstanceID, Name: &s.Name}
+		err := api.WatchServices(ctx, filter, client.WatchOptions{}, watch.onService)
+		return pollService(api, s.ID).after(ctx, err, watch.onService)
 	})
 	watches.Go(func() error {
 		filter := &muster.HealthFilter{InstanceID: &s.InstanceID, Kinds: []muster.ChangeKind{muster.KindInstance}}
 		err := api.WatchHealth(ctx, filter, client.WatchOptions{}, watch.onInstance)
+		err = pollInstance(api, s.InstanceID).after(ctx, err, watch.onInstance)
 		if muster.CodeOf(err) == muster.NotFound { // removed with the service; the other watch reports that
 			return nil
 		}
@@ -183,7 +186,7 @@ func (w *serviceWatch) onService(e client.Event) error {
 		if w.start.pending(e.Service, w.outcome) {
 			w.outcome = undecided
 		}
-	case e.Type == muster.EventSynced && !w.present:
+	case e.Type == muster.EventSynced && (!w.present || e.Left):
 		w.outcome = w.goal.judge(nil)
 	}
 	return w.decided()

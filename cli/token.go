@@ -97,7 +97,9 @@ func (a *app) joinHost(wish string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if isLoopback(a.endpoint.url) {
+	if serverPath(a.endpoint.url) != "" {
+		a.say("machines cannot join through the proxy at %s; name the server's own address with --host", u.Host)
+	} else if isLoopback(a.endpoint.url) {
 		a.say("other machines cannot reach %s; name an address that they reach with --host", u.Host)
 	}
 	if u.Port() == "" {

@@ -111,20 +111,22 @@ func await(ctx context.Context, api *client.Client, i *client.Instance, w *waiti
 	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
 	outcome, present := undecided, false
-	err := api.WatchHealth(ctx, &muster.HealthFilter{InstanceID: &i.ID}, client.WatchOptions{}, func(e client.Event) error {
+	each := func(e client.Event) error {
 		switch {
 		case e.Instance != nil:
 			i, present = e.Instance, true
 			show(i)
 			outcome = w.goal.judge(i)
-		case e.Type == muster.EventSynced && !present:
+		case e.Type == muster.EventSynced && (!present || e.Left):
 			outcome = w.goal.judge(nil)
 		}
 		if outcome != undecided {
 			return errDecided
 		}
 		return nil
-	})
+	}
+	err := api.WatchHealth(ctx, &muster.HealthFilter{InstanceID: &i.ID}, client.WatchOptions{}, each)
+	err = pollInstance(api, i.ID).after(ctx, err, each)
 	switch {
 	case outcome == reached:
 		return i, nil

@@ -36,7 +36,8 @@ func (c *Client) OpenBackup(ctx context.Context, images bool) (io.ReadCloser, er
 	response, err := c.send(request)
 	if refused, ok := errors.AsType[*graphql.HTTPError](err); ok && refused.StatusCode == http.StatusNotFound {
 		return nil, muster.Errorf(muster.Conflict,
-			"the server is too old to make backups: upgrade it, or stop it and copy its data directory")
+			"the server is too old to make backups: upgrade it, or stop it and copy its data directory; "+
+				"if a proxy is in front of it, check that it forwards /backup")
 	}
 	if err != nil {
 		return nil, c.fromCall(err)

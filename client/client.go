@@ -24,7 +24,8 @@ const maxAnswer = 32 << 20
 
 // Options configure a Client. The zero value works.
 type Options struct {
-	// URL of the server, http or https (or ws, wss); default path /graphql; default DefaultURL
+	// URL of the server, http or https (or ws, wss); default DefaultURL. Its path is that of the API, by default
+	// /graphql, or the path below which a proxy serves the server.
 	URL string
 	Key string // access key or join token; default none
 	// Trust verifies the server's certificate. Default: the system's authorities, with the host name in URL.
@@ -44,6 +45,7 @@ type TrustFunc = func() auth.Trust
 // Client talks to one server. Its methods are safe for concurrent use.
 type Client struct {
 	endpoint atomic.Pointer[url.URL]
+	located  atomic.Pointer[url.URL] // the endpoint, once locate has found the API there
 	options  Options
 	api      graphql.Client
 
@@ -102,12 +104,12 @@ func parseURL(text string) (*url.URL, error) {
 			"%q is not the address of a server: use one such as %s", text, DefaultURL)
 	}
 	if endpoint.Path == "" || endpoint.Path == "/" {
-		endpoint.Path = "/graphql"
+		endpoint.Path = apiPath
 	}
 	return endpoint, nil
 }
 
-// URL returns the endpoint for calls.
+// URL returns the endpoint for calls. The first call appends /graphql to the path of a proxy.
 func (c *Client) URL() string { return c.address().String() }
 
 func (c *Client) address() *url.URL { return c.endpoint.Load() }
@@ -149,11 +151,12 @@ func (d doer) Do(req *http.Request) (*http.Response, error) {
 		req.Header[name] = values
 	}
 	req.Header.Set("Accept", "application/json")
-	at := *d.c.address()
-	req.URL, req.Host = &at, at.Host
-	// Redirects are not followed, so that the key is not sent to another server.
-	httpClient := http.Client{Transport: d.c.options.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	resp, err := httpClient.Do(req)
+	api, err := d.c.locate(req.Context())
+	if err != nil {
+		return nil, err
+	}
+	req.URL, req.Host = new(*api), api.Host
+	resp, err := d.c.exchange(req)
 	if err != nil {
 		return nil, err
 	}

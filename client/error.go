@@ -22,6 +22,9 @@ import (
 
 // fromCall converts any error of an HTTP call to a *muster.Error.
 func (c *Client) fromCall(err error) error {
+	if known, ok := err.(*muster.Error); ok { //nolint:errorlint // a wrapped one may come from the TLS handshake
+		return known
+	}
 	if distrusted := c.distrusted(err); distrusted != nil {
 		return distrusted
 	}
@@ -76,7 +79,7 @@ func (c *Client) unreachable(err error) error {
 	return &muster.Error{
 		Code: muster.Unavailable, Err: err,
 		Message: fmt.Sprintf("cannot reach the server at %s: %v; is it running?",
-			strings.TrimSuffix(c.URL(), "/graphql"), bare(err)),
+			strings.TrimSuffix(c.URL(), apiPath), bare(err)),
 	}
 }
 
@@ -127,10 +130,8 @@ func text(v any) string {
 
 // fromHTTP converts an HTTP error by its GraphQL errors if they have a code, otherwise by its status.
 func (c *Client) fromHTTP(refused *graphql.HTTPError) error {
-	for _, e := range refused.Response.Errors {
-		if e != nil && e.Extensions["code"] != nil {
-			return fromGraphQL(refused.Response.Errors)
-		}
+	if hasCode(refused) {
+		return fromGraphQL(refused.Response.Errors)
 	}
 	reason := http.StatusText(refused.StatusCode)
 	if len(refused.Response.Errors) > 0 && refused.Response.Errors[0] != nil {
@@ -139,7 +140,7 @@ func (c *Client) fromHTTP(refused *graphql.HTTPError) error {
 	return c.fromStatus(refused.StatusCode, reason)
 }
 
-// fromStatus maps HTTP statuses of responses without a code.
+// fromStatus maps HTTP statuses of responses without a code, which usually come from a proxy.
 func (c *Client) fromStatus(status int, reason string) error {
 	code, next := muster.Invalid, "check the URL"
 	switch status {
@@ -148,17 +149,23 @@ func (c *Client) fromStatus(status int, reason string) error {
 			next = "check the URL; a server with TLS is at https://"
 		}
 	case http.StatusUnauthorized:
-		code, next = muster.Unauthenticated, "present a key that is valid"
+		code, next = muster.Unauthenticated, "present a valid key; a proxy must forward Authorization unchanged"
 	case http.StatusForbidden:
-		code, next = muster.Forbidden, "use a key with a higher role"
-	case http.StatusTooManyRequests, http.StatusRequestEntityTooLarge:
+		code, next = muster.Forbidden, "a proxy or firewall refused the request; check its access rules"
+	case http.StatusNotFound, http.StatusMethodNotAllowed:
+		next = "check the URL; a proxy that serves muster below a path must remove that path from requests"
+	case http.StatusRequestEntityTooLarge:
+		code, next = muster.Limit, "a proxy limits the size of requests; raise its limit (nginx: client_max_body_size)"
+	case http.StatusTooManyRequests:
 		code, next = muster.Limit, "ask for less, or later"
 	case http.StatusMisdirectedRequest:
 		next = "use a host name that the server is configured for"
-	case http.StatusRequestTimeout, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		code, next = muster.Unavailable, "try again"
+	case http.StatusBadGateway, http.StatusServiceUnavailable:
+		code, next = muster.Unavailable, "a proxy cannot reach the server; check that it is running, and try again"
+	case http.StatusRequestTimeout, http.StatusGatewayTimeout:
+		code, next = muster.Unavailable, "a proxy stopped waiting; try again, or raise its time-outs"
 	case http.StatusInternalServerError:
-		code, next = muster.Internal, "look into the server's log"
+		code, next = muster.Internal, "see the log of the server, or of a proxy in front of it"
 	}
 	return &muster.Error{Code: code, Message: fmt.Sprintf("%s answered %d (%s): %s", c.address(), status, reason, next)}
 }

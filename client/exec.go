@@ -57,8 +57,12 @@ func (c *Client) Exec(ctx context.Context, id muster.InstanceID, request muster.
 
 // dialExec opens the WebSocket of a session.
 func (c *Client) dialExec(ctx context.Context, path string) (*websocket.Conn, error) {
-	address := *c.address()
-	address.Path = strings.TrimSuffix(address.Path, "/graphql") + path
+	api, err := c.locate(ctx)
+	if err != nil {
+		return nil, err
+	}
+	address := *api
+	address.Path = strings.TrimSuffix(address.Path, apiPath) + path
 	conn, err := c.dialAt(ctx, address, muster.ExecFlowProtocol, muster.ExecProtocol)
 	if err != nil {
 		if loss, ok := errors.AsType[*lostError](err); ok {

@@ -171,30 +171,3 @@ func (c *Client) notPart(response *http.Response) error {
 	return &muster.Error{Code: muster.Internal, Message: c.address().Host + " answered " +
 		strconv.Itoa(response.StatusCode) + " where it should send a part: check the URL"}
 }
-
-// beside returns the URL of another route of the server.
-func (c *Client) beside(path ...string) *url.URL {
-	at := *c.address()
-	at.Path, at.RawPath = "/", ""
-	return at.JoinPath(path...)
-}
-
-// send makes a plain HTTP request and converts failures to errors.
-func (c *Client) send(request *http.Request) (*http.Response, error) {
-	for name, values := range c.header() {
-		request.Header[name] = values
-	}
-	httpClient := http.Client{Transport: c.options.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	response, err := httpClient.Do(request)
-	if err != nil || response.StatusCode < http.StatusMultipleChoices {
-		return response, err
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(response.Body, 64<<10))
-	if err != nil {
-		return nil, err
-	}
-	refused := &graphql.HTTPError{StatusCode: response.StatusCode}
-	_ = json.Unmarshal(text, &refused.Response) // other texts have no code
-	return nil, refused
-}

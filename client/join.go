@@ -19,8 +19,7 @@ func (c *Client) ServerTime(ctx context.Context) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, c.fromCall(err)
 	}
-	httpClient := http.Client{Transport: c.options.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	response, err := httpClient.Do(request)
+	response, err := c.route(request)
 	if err != nil {
 		return time.Time{}, c.fromCall(err)
 	}

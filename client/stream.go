@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -12,7 +13,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/Khan/genqlient/graphql"
 	"github.com/gorilla/websocket"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
@@ -80,7 +80,11 @@ func (c *Client) open(ctx context.Context) (*stream, error) {
 
 // dial opens the WebSocket within Options.Timeout.
 func (c *Client) dial(ctx context.Context) (*websocket.Conn, error) {
-	return c.dialAt(ctx, *c.address(), subprotocol)
+	api, err := c.locate(ctx)
+	if err != nil {
+		return nil, passing(err)
+	}
+	return c.dialAt(ctx, *api, subprotocol)
 }
 
 // dialAt opens a WebSocket at another address of the server within Options.Timeout.
@@ -138,9 +142,11 @@ func (c *Client) refused(resp *http.Response, err error) error {
 	if resp == nil || !errors.Is(err, websocket.ErrBadHandshake) {
 		return &lostError{c.unreachable(err)}
 	}
-	answer := graphql.HTTPError{StatusCode: resp.StatusCode}
-	_ = json.NewDecoder(resp.Body).Decode(&answer.Response) // for other responses, only the status is used
-	refusal := c.fromHTTP(&answer)
+	answer := readRefusal(resp)
+	if err := cmp.Or(c.diverted(resp), c.swallowed(resp, answer)); err != nil {
+		return err
+	}
+	refusal := c.fromHTTP(answer)
 	switch {
 	case resp.StatusCode >= 500, resp.StatusCode == http.StatusTooManyRequests,
 		resp.StatusCode == http.StatusRequestTimeout:

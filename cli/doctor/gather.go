@@ -177,7 +177,8 @@ func lookAtServer(ctx context.Context, o Options) Server {
 	if err != nil {
 		return Server{URL: o.Client.URL(), Err: err}
 	}
-	s := Server{URL: endpoint.Scheme + "://" + endpoint.Host, Local: isLocal(endpoint.Hostname())}
+	path := strings.TrimSuffix(endpoint.Path, "/graphql")
+	s := Server{URL: endpoint.Scheme + "://" + endpoint.Host + path, Local: isLocal(endpoint.Hostname())}
 	ctx, cancel := context.WithTimeout(ctx, o.Patience)
 	defer cancel()
 	info, err := o.Client.ServerInfo(ctx)

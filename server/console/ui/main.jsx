@@ -27,6 +27,19 @@ socket.protocol = api.protocol === 'https:' ? 'wss:' : 'ws:';
 
 const forbidden = 4403; // the close code of a key that is good no more
 
+const noSocket =
+  `The WebSocket to ${socket.href} could not be opened. If queries work, configure the proxy in front of the server ` +
+  'to forward the headers Upgrade, Connection and Host (with its port).';
+
+// explained wraps a client so that a failed handshake has a message. Browsers report it as an event without details.
+const explained = (client) => ({
+  subscribe: (payload, sink) =>
+    client.subscribe(payload, {
+      ...sink,
+      error: (cause) => sink.error(cause instanceof Event && !('code' in cause) ? [{ message: noSocket }] : cause),
+    }),
+});
+
 // connect makes the API's client for a session; ended is told when it is over, and why.
 function connect(session, ended) {
   const headers = headersOf(session.key);
@@ -40,7 +53,7 @@ function connect(session, ended) {
   const fetcher = createGraphiQLFetcher({
     url: api.href,
     headers,
-    wsClient,
+    wsClient: explained(wsClient),
     fetch: async (url, init) => {
       const response = await fetch(url, { ...init, credentials: 'omit', redirect: 'error' });
       if (response.status === 401) ended(session, await reasonOf(response.clone()));

@@ -43,7 +43,7 @@ export function Identity({ session, onSignOut }) {
   const until = session.until && new Date(session.until);
   return (
     <span className="muster-identity">
-      <span title={until ? `until ${until.toLocaleString()}` : undefined}>
+      <span title={until ? `until ${until.toISOString().slice(0, 19)}Z` : undefined}>
         <b>{session.name}</b> · {session.role}
       </span>
       <button type="button" onClick={onSignOut}>Sign out</button>

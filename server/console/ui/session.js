@@ -30,7 +30,7 @@ export const headersOf = (key) => (key ? { authorization: `Bearer ${key}` } : {}
 // reasonOf is what an answer says of why it is none.
 export async function reasonOf(response) {
   const body = await response.json().catch(() => null);
-  return body?.errors?.[0]?.message ?? `the server answered ${response.status}`;
+  return body?.errors?.[0]?.message ?? `The server, or a proxy in front of it, answered ${response.status}.`;
 }
 
 async function post(url, key, body) {

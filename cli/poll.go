@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
+)
+
+// pollInterval is the time between two queries of a wait without a watch. It is less than startedAfter, so that the
+// early crash of a service is noticed.
+const pollInterval = 250 * time.Millisecond
+
+// poller reads the current state of one object as an event.
+type poller func(context.Context) (client.Event, error)
+
+func pollInstance(api *client.Client, id muster.InstanceID) poller {
+	return func(ctx context.Context) (client.Event, error) {
+		i, err := api.Instance(ctx, id)
+		return client.Event{Type: muster.EventPresent, Instance: i}, err
+	}
+}
+
+func pollService(api *client.Client, id muster.ServiceID) poller {
+	return func(ctx context.Context) (client.Event, error) {
+		s, err := api.Service(ctx, id)
+		return client.Event{Type: muster.EventPresent, Service: s}, err
+	}
+}
+
+func pollNode(api *client.Client, uid muster.NodeUID) poller {
+	return func(ctx context.Context) (client.Event, error) {
+		n, err := api.Node(ctx, string(uid))
+		return client.Event{Type: muster.EventPresent, Node: n}, err
+	}
+}
+
+// after continues a wait by polling if its watch has ended with a refusal, because proxies drop or forbid WebSockets
+// while queries work. Otherwise it returns ended. A deleted object is delivered as SYNCED with Left, and ends the
+// polling with NOT_FOUND.
+func (read poller) after(ctx context.Context, ended error, each func(client.Event) error) error {
+	code := muster.CodeOf(ended)
+	if !errors.Is(ended, client.ErrNoWebSocket) && code != muster.Invalid && code != muster.Forbidden {
+		return ended
+	}
+	tick := time.NewTicker(pollInterval)
+	defer tick.Stop()
+	for {
+		if err := read.once(ctx, each); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick.C:
+		}
+	}
+}
+
+func (read poller) once(ctx context.Context, each func(client.Event) error) error {
+	event, err := read(ctx)
+	if err == nil {
+		return each(event)
+	}
+	switch muster.CodeOf(err) {
+	case muster.Unavailable, muster.Limit: // like a watch, the wait outlasts a restart of the server
+		return nil
+	case muster.NotFound:
+		return cmp.Or(each(client.Event{Type: muster.EventSynced, Left: true}), err)
+	case muster.Invalid: // not an error of the command line, which the server has accepted
+		return &waitError{fmt.Sprintf("the operation continues, but its result cannot be read: %v", err)}
+	}
+	return err
+}

@@ -13,13 +13,15 @@ import (
 )
 
 // Canonical reads an archive from any source and writes its canonical form, compressed by zstd. A *Refused error means
-// that the archive is invalid or too large. After an error, discard what was written.
+// that the archive is invalid or too large. After an error, discard what was written. Devices and pipes in /dev and
+// /run are left out.
 func Canonical(ctx context.Context, to io.Writer, from io.Reader, limits Limits) (Summary, error) {
 	r, err := open(from, limits, nil)
 	if err != nil {
 		return Summary{}, err
 	}
 	defer r.close()
+	r.skipDevices = true
 	var packed, unpacked tally
 	zipped, err := zstd.NewWriter(io.MultiWriter(to, &packed), zstd.WithEncoderConcurrency(1))
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -23,7 +24,10 @@ type reader struct {
 	close  func()
 	limits Limits
 	tree   tree
+	links  symlinks
 	sum    Summary
+
+	skipDevices bool // leave out devices that an instance would not see, instead of refusing them
 }
 
 // Summary describes an archive.
@@ -47,7 +51,15 @@ func open(from io.Reader, limits Limits, copied io.Writer) (*reader, error) {
 	if copied != nil {
 		plain = io.TeeReader(plain, copied)
 	}
-	return &reader{in: in, tar: tar.NewReader(plain), plain: plain, close: end, limits: limits, tree: tree{}}, nil
+	return &reader{
+		in:     in,
+		tar:    tar.NewReader(plain),
+		plain:  plain,
+		close:  end,
+		limits: limits,
+		tree:   tree{},
+		links:  symlinks{},
+	}, nil
 }
 
 func decompress(r *bufio.Reader) (io.Reader, func(), error) {
@@ -124,15 +136,26 @@ func (r *reader) blame(err error) error {
 	return damaged(err)
 }
 
-// check returns an entry in its canonical form, or nil for the root directory, which is left out.
-func (r *reader) check(h *tar.Header) (*tar.Header, error) {
-	entry, err := r.tree.add(h)
-	if err != nil || entry == nil {
+// check returns an entry in its canonical form, or nil if it is left out, as the root directory is.
+func (r *reader) check(h *tar.Header) (entry *tar.Header, err error) {
+	r.links.resolve(h)
+	if r.skipDevices && r.tree.isHiddenDevice(h) {
+		err = r.tree.skip(h)
+	} else {
+		entry, err = r.tree.add(h)
+	}
+	if err != nil {
 		return nil, err
 	}
-	r.sum.Entries++
 	if len(r.tree) > r.limits.Entries { // counts parent directories that have no entry too
 		return nil, &Refused{Entry: h.Name, Large: true, Why: fmt.Sprintf("exceeds the limit of %d entries: leave some out%s", r.limits.Entries, r.limits.raise("entries"))}
+	}
+	if entry == nil {
+		return nil, nil
+	}
+	r.sum.Entries++
+	if h.Typeflag == tar.TypeSymlink {
+		r.links[entry.Name] = strings.Clone(entry.Linkname) // a part of a PAX header would retain all of it
 	}
 	if h.Typeflag == tar.TypeReg {
 		if r.sum.Unpacked += h.Size; h.Size < 0 || r.sum.Unpacked > r.limits.Unpacked || r.sum.Unpacked < 0 {

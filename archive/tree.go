@@ -63,7 +63,7 @@ func (t tree) add(h *tar.Header) (*tar.Header, error) {
 			return refuse("is a hard link to %.300q, which is not an earlier file of the archive", h.Linkname)
 		}
 	case tar.TypeChar, tar.TypeBlock, tar.TypeFifo:
-		return refuse("is a device or a pipe: instances create their own; leave it out, for example with tar --exclude='./dev/*'")
+		return refuse("is a device or a pipe: instances create their own; leave it out, for example with tar --exclude or --delete")
 	default:
 		return refuse("has the type %q and is neither a file, a directory nor a link: leave it out", string(h.Typeflag))
 	}

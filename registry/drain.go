@@ -90,8 +90,13 @@ func (r *Registry) drainStep(v View, w *Writes, d drainStep, now time.Time) {
 
 // drains reports whether clients may have looked the service up. It must then continue for DrainFor before it ends.
 func drains(s *muster.Service, i *muster.Instance) bool {
-	return s.Status == muster.ServiceRunning && len(s.RegisterWhenStable) > 0 &&
+	return s.Status == muster.ServiceRunning && mayHaveClients(s) &&
 		s.DrainFor > 0 && i != nil && i.Status == muster.Running
+}
+
+// mayHaveClients reports whether the service has or had entries in the discovery feed.
+func mayHaveClients(s *muster.Service) bool {
+	return len(s.RegisterWhenStable) > 0 && !s.NeverPublished
 }
 
 // drainService returns until when a service continues that is to stop or restart, or nil when it ends at once. Another
@@ -100,7 +105,7 @@ func drainService(s *muster.Service, i *muster.Instance, now time.Time) *time.Ti
 	switch until := ahead(s.DrainUntil, now); {
 	case drains(s, i):
 		return new(now.Add(s.DrainFor))
-	case until == nil && i != nil && len(s.RegisterWhenStable) > 0:
+	case until == nil && i != nil && mayHaveClients(s):
 		return ahead(i.DrainUntil, now) // it continues with its instance
 	default:
 		return until

@@ -37,6 +37,12 @@ func (h *host) deployTwo(t *testing.T) (quick, slow *muster.Service) {
 	return quick, slow
 }
 
+// awaitEntry waits until a service is published.
+func (h *host) awaitEntry(t *testing.T, s *muster.Service) {
+	t.Helper()
+	eventually(t, "the entry of "+s.Name, func() bool { return len(entries(t, h.world, s.Name)) > 0 })
+}
+
 // orders are those that end what runs of an instance.
 func orders() map[string]func(h *host) error {
 	now := time.Duration(0)
@@ -165,6 +171,7 @@ func TestInstance_TellsItsFormerStartFromItsPresentOne(t *testing.T) {
 	h := newHost(t, setup{})
 	s := registered(t, h, nil)
 	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+	h.awaitEntry(t, s)
 	former := h.Instance(h.instance.ID)
 	if _, _, err := h.RestartInstance(ctx, h.instance.ID); err != nil {
 		t.Fatal(err)
@@ -200,5 +207,40 @@ func TestInstance_TellsItsFormerStartFromItsPresentOne(t *testing.T) {
 	h.tell(t, muster.Running)
 	if i := wantStatus(t, h.world, present.ID, muster.Running); i.DrainUntil != nil {
 		t.Errorf("started anew, it drains until %v", i.DrainUntil)
+	}
+}
+
+// TestService_DrainsOnlyIfItWasPublished ends a service that runs without entries, after a restart of the server.
+func TestService_DrainsOnlyIfItWasPublished(t *testing.T) {
+	for name, order := range map[string]func(*host) error{
+		"stop":                 func(h *host) error { _, _, err := h.StopService(ctx, "svc-1"); return err },
+		"restart":              func(h *host) error { _, _, err := h.RestartService(ctx, "svc-1"); return err },
+		"remove":               func(h *host) error { _, _, err := h.RemoveService(ctx, "svc-1"); return err },
+		"stop of its instance": orders()["stop"],
+	} {
+		for past, want := range map[string]time.Duration{"never": 0, "once": muster.DefaultDrainFor} {
+			t.Run(name+", published "+past, func(t *testing.T) {
+				dir := t.TempDir()
+				synctest.Test(t, func(t *testing.T) {
+					h := newHost(t, setup{dir: dir})
+					s := registered(t, h, nil)
+					if want > 0 {
+						h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+						wantEntries(t, h.world, "web", 1)
+					}
+					h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthBad))
+					wantEntries(t, h.world, "web", 0)
+					h.stop()
+					h.world = open(t, setup{dir: dir})
+					h.returns(t, h.node)
+					if err := order(h); err != nil {
+						t.Fatal(err)
+					}
+					if instance, services := h.drains(t); max(instance, services[0]) != want {
+						t.Errorf("it drains for %s and its instance for %s, want %s", services[0], instance, want)
+					}
+				})
+			})
+		}
 	}
 }

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster"
@@ -92,15 +93,18 @@ func (r *Registry) overdue(v View, now time.Time) (due []*muster.Instance) {
 
 func (r *Registry) outlived(v View, now time.Time) (due []*muster.Instance) {
 	for i := range v.InstancesIn(muster.Terminated) {
-		if r.hasOutlived(i, now) {
+		if r.hasOutlived(v, i, now) {
 			due = append(due, i)
 		}
 	}
 	return due
 }
 
-func (r *Registry) hasOutlived(i *muster.Instance, now time.Time) bool {
-	return i.Status == muster.Terminated && i.TerminatedAt != nil && now.Sub(*i.TerminatedAt) >= r.opts.TerminatedTTL
+// hasOutlived reports whether the retention of an instance has ended. It lasts while a node port of its services rests.
+func (r *Registry) hasOutlived(v View, i *muster.Instance, now time.Time) bool {
+	rests := func(s *muster.Service) bool { return r.ports().Rests(s, now) }
+	return i.Status == muster.Terminated && i.TerminatedAt != nil && now.Sub(*i.TerminatedAt) >= r.opts.TerminatedTTL &&
+		!slices.ContainsFunc(v.ServicesOf(i.ID), rests)
 }
 
 // buried returns the pruned nodes whose time to return has passed. A node is retained while an instance refers to it,
@@ -118,10 +122,10 @@ func (r *Registry) buried(v View, now time.Time) (due []*muster.Node) {
 // their instances.
 func (r *Registry) outlivedServices(v View, now time.Time) (due []*muster.Service) {
 	for s := range v.Services() {
-		if s.RemovedAt == nil || now.Sub(*s.RemovedAt) < r.opts.TerminatedTTL {
+		if s.RemovedAt == nil || now.Sub(*s.RemovedAt) < r.opts.TerminatedTTL || r.ports().Rests(s, now) {
 			continue
 		}
-		if i := v.AnyInstance(s.InstanceID); i == nil || !r.hasOutlived(i, now) {
+		if i := v.AnyInstance(s.InstanceID); i == nil || !r.hasOutlived(v, i, now) {
 			due = append(due, s)
 		}
 	}

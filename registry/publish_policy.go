@@ -117,9 +117,24 @@ func (r *Registry) writeEntries(v View, w *Writes, outdated map[string]*muster.E
 			w.ForgetEntry(before.Clone(), r.goneBecause(v, before))
 		}
 	}
+	var owners []string
 	for _, key := range keys {
 		if e := outdated[key]; e != nil {
 			w.Entry(e, string(e.Status))
+			owners = append(owners, e.Owners...)
+		}
+	}
+	markPublished(v, w, owners)
+}
+
+// markPublished records the first entry of services in the commit of that entry, so that they drain from then on.
+func markPublished(v View, w *Writes, owners []string) {
+	slices.Sort(owners)
+	for _, owner := range slices.Compact(owners) {
+		if s := v.Service(muster.ServiceID(owner)); s != nil && s.NeverPublished {
+			next := s.Clone()
+			next.NeverPublished = false
+			w.Service(next, "published in the discovery feed")
 		}
 	}
 }

@@ -12,7 +12,7 @@ func (r *Registry) givePort(v View, s *muster.Service, i *muster.Instance) error
 	}
 	p := *s.Publish
 	if p.Port == 0 {
-		if p.Port = v.FreePort(i.NodeUID, p.Protocol, r.ports()); p.Port == 0 {
+		if p.Port = v.FreePort(i.NodeUID, p.Protocol, r.ports(), r.opts.Now()); p.Port == 0 {
 			return muster.Errorf(muster.NoCapacity, "%s", state.NoPort(r.ports()))
 		}
 	} else if other := v.PortHolder(i.NodeUID, p); other != nil && other.ID != s.ID {
@@ -24,5 +24,5 @@ func (r *Registry) givePort(v View, s *muster.Service, i *muster.Instance) error
 }
 
 func (r *Registry) ports() state.PortRange {
-	return state.PortRange{From: r.opts.PublishFrom, To: r.opts.PublishTo}
+	return state.PortRange{From: r.opts.PublishFrom, To: r.opts.PublishTo, Rest: r.opts.AddressRest}
 }

@@ -2,15 +2,25 @@ package registry_test
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/registry"
 )
 
+// onePort returns a world with one node port, and a function that sets its clock ahead by the rest of a port.
+func onePort(t *testing.T) (w *world, rest func()) {
+	var ahead atomic.Int64
+	now := func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	w = open(t, setup{opts: registry.Options{PublishFrom: 30000, PublishTo: 30000, Now: now}})
+	return w, func() { ahead.Add(int64(registry.DefaultAddressRest + time.Second)) }
+}
+
 // TestService_GetsItsPortLater has a service placed where no port is free, and started once there is one.
 func TestService_GetsItsPortLater(t *testing.T) {
-	w := open(t, setup{opts: registry.Options{PublishFrom: 30000, PublishTo: 30000}})
+	w, rest := onePort(t)
 	in := muster.DeployServiceInput{Type: new(muster.Nano), Queue: true, Command: []string{"x"}, Port: 80, Publish: &muster.Published{Protocol: muster.TCP}}
 	var all []*muster.Service
 	for _, name := range []string{"first", "second"} {
@@ -32,6 +42,10 @@ func TestService_GetsItsPortLater(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.report(t, w.Node("n1"), 1, map[muster.InstanceID]muster.InstanceStatus{second.InstanceID: muster.Running})
+	if _, _, err = w.StartService(ctx, second.ID); err == nil || !strings.Contains(err.Error(), "--address-rest") {
+		t.Errorf("started while the port rests: %v", err)
+	}
+	rest()
 	started, _, err := w.StartService(ctx, second.ID)
 	if err != nil || started.Publish.Port != 30000 {
 		t.Errorf("started, it is %+v, %v", started, err)
@@ -41,7 +55,7 @@ func TestService_GetsItsPortLater(t *testing.T) {
 
 // TestService_GetsItsPortWithItsInstance is TestService_GetsItsPortLater for one whose instance is started again.
 func TestService_GetsItsPortWithItsInstance(t *testing.T) {
-	w := open(t, setup{opts: registry.Options{PublishFrom: 30000, PublishTo: 30000}})
+	w, rest := onePort(t)
 	in := muster.DeployServiceInput{Type: new(muster.Nano), Queue: true, Command: []string{"x"}, Port: 80, Publish: &muster.Published{Protocol: muster.TCP}}
 	in.Name = "first"
 	first, _, err := w.DeployService(ctx, in)
@@ -60,6 +74,7 @@ func TestService_GetsItsPortWithItsInstance(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.report(t, w.Node("n1"), 2, nil)
+	rest()
 	if _, _, err := w.StartInstance(ctx, second.InstanceID); err != nil {
 		t.Fatal(err)
 	}

@@ -193,6 +193,7 @@ func TestService_IsDrainedBeforeItsInstanceGoes(t *testing.T) {
 	h.instance = h.Instance(s.InstanceID)
 	h.tell(t, muster.Running)
 	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+	h.awaitEntry(t, s)
 	if _, _, err := h.RemoveService(ctx, s.ID); err != nil {
 		t.Fatal(err)
 	}

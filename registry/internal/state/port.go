@@ -2,36 +2,51 @@ package state
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/muster-cloud/muster"
 )
 
 // PortRange is the range from which node ports are assigned to services that ask for no certain one.
-type PortRange struct{ From, To int }
+type PortRange struct {
+	From, To int
+	Rest     time.Duration // time after the removal of a service in which its port is not assigned again
+}
+
+// Rests reports whether a removed service had an assigned port to which clients may still send.
+func (p PortRange) Rests(s *muster.Service, now time.Time) bool {
+	return s.Publish != nil && s.Publish.Port != 0 && !s.FixedPort &&
+		s.RemovedAt != nil && now.Sub(*s.RemovedAt) < p.Rest
+}
 
 func (p PortRange) String() string { return fmt.Sprintf("%d to %d", p.From, p.To) }
 
 // NoPort returns the status reason of a service for which no node port is free.
 func NoPort(p PortRange) string {
 	return "every port of its node from " + p.String() +
-		" is taken: remove services that nobody needs, or widen --publish-from and --publish-to"
+		" is taken, or rests for " + p.Rest.String() + " after its last service (--address-rest)" +
+		": remove services that nobody needs, or widen --publish-from and --publish-to"
 }
 
-// published calls yield with each service that has a port of the node.
+// published calls yield with each service that has a port of the node, or had one until its removal.
 func (v View) published(node muster.NodeUID, protocol muster.PortProtocol, yield func(*muster.Service)) {
 	for i := range tableInstance.all(v, byNode, node) {
 		for _, s := range v.ServicesOf(i.ID) {
-			if !s.Gone() && s.Publish != nil && s.Publish.Protocol == protocol && s.Publish.Port != 0 {
+			if s.Publish != nil && s.Publish.Protocol == protocol && s.Publish.Port != 0 {
 				yield(s)
 			}
 		}
 	}
 }
 
-// FreePort returns the lowest free port of the node in the range, or 0.
-func (v View) FreePort(node muster.NodeUID, protocol muster.PortProtocol, of PortRange) int {
+// FreePort returns the lowest port of the node in the range that is free and does not rest, or 0.
+func (v View) FreePort(node muster.NodeUID, protocol muster.PortProtocol, of PortRange, now time.Time) int {
 	taken := map[int]bool{}
-	v.published(node, protocol, func(s *muster.Service) { taken[s.Publish.Port] = true })
+	v.published(node, protocol, func(s *muster.Service) {
+		if !s.Gone() || of.Rests(s, now) {
+			taken[s.Publish.Port] = true
+		}
+	})
 	for port := of.From; port <= of.To; port++ {
 		if !taken[port] {
 			return port
@@ -43,7 +58,7 @@ func (v View) FreePort(node muster.NodeUID, protocol muster.PortProtocol, of Por
 // PortHolder returns the service that has the node port, or nil.
 func (v View) PortHolder(node muster.NodeUID, p muster.Published) (found *muster.Service) {
 	v.published(node, p.Protocol, func(s *muster.Service) {
-		if s.Publish.Port == p.Port {
+		if !s.Gone() && s.Publish.Port == p.Port {
 			found = s
 		}
 	})

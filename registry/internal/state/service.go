@@ -191,7 +191,7 @@ func waitsForPort(s *muster.Service) bool {
 // publish assigns a free node port to a service. When there is none, the service becomes FAILED.
 func (b *Batch) publish(s *muster.Service, node muster.NodeUID) {
 	p := *s.Publish
-	p.Port = b.View.FreePort(node, p.Protocol, b.ports)
+	p.Port = b.View.FreePort(node, p.Protocol, b.ports, b.meta.at)
 	s.Publish = &p
 	if p.Port == 0 {
 		s.Status, s.StatusReason = muster.ServiceFailed, NoPort(b.ports)

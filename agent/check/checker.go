@@ -23,6 +23,18 @@ type Options struct {
 	// Changed is called from any goroutine when the status of a check has changed. Default: no call.
 	Changed func()
 	Slots   chan struct{} // limits the runs at a time on the node to its capacity; default: no limit
+	// Stuck is called from any goroutine after each run of a check that has been CRITICAL for three runs in a row. A
+	// check that has never been OK is not stuck until a minute after its initial delay. Default: no call.
+	Stuck func(check string)
+}
+
+// start returns when the service started, by the monotonic clock, so that setting the wall clock has no effect.
+func (o Options) start() time.Time {
+	now := time.Now()
+	if o.Started.IsZero() {
+		return now
+	}
+	return now.Add(-max(now.Sub(o.Started), 0))
 }
 
 // Checker runs the checks of one service. Its methods are safe for concurrent use.
@@ -33,10 +45,11 @@ type Checker struct {
 	checks []*state
 }
 
-// state is the state of one check. The Checker's mu guards hysteresis and result.
+// state is the state of one check. The Checker's mu guards hysteresis, stuck and result.
 type state struct {
 	check      muster.Check
 	hysteresis Hysteresis
+	stuck      stuckCounter
 	result     muster.CheckResult
 	reported   chan struct{} // TTL: signals a report
 }
@@ -47,11 +60,13 @@ func New(o Options) *Checker {
 		o.Changed = func() {}
 	}
 	c := &Checker{o: o}
+	started := o.start()
 	for _, check := range o.Checks {
 		check = check.WithDefaults()
 		s := &state{
 			check:      check,
 			hysteresis: Hysteresis{FailAfter: check.FailAfter, PassAfter: check.PassAfter},
+			stuck:      stuckCounter{starting: started.Add(check.InitialDelay + startTime)},
 			result:     muster.CheckResult{Name: check.Name, Status: muster.CheckUnknown},
 			reported:   make(chan struct{}, 1),
 		}
@@ -66,11 +81,7 @@ func New(o Options) *Checker {
 
 // Run runs the checks until ctx ends, and returns after the last one has ended.
 func (c *Checker) Run(ctx context.Context) error {
-	started := time.Now()
-	if !c.o.Started.IsZero() {
-		// From here on, the monotonic clock counts, so that setting the wall clock has no effect.
-		started = started.Add(-max(started.Sub(c.o.Started), 0))
-	}
+	started := c.o.start()
 	group, ctx := errgroup.WithContext(ctx)
 	for _, s := range c.checks {
 		group.Go(func() error {
@@ -188,9 +199,13 @@ func (c *Checker) note(s *state, o Outcome) {
 	if turned {
 		s.result.Status, s.result.Since = s.hysteresis.Status(), &now
 	}
+	stuck := s.stuck.observe(o.Status, s.hysteresis.Status(), now)
 	c.mu.Unlock()
 	if turned {
 		c.o.Changed()
+	}
+	if stuck && c.o.Stuck != nil {
+		c.o.Stuck(s.check.Name)
 	}
 }
 

@@ -63,7 +63,7 @@ func (u *unit) recall(ctx context.Context, w wanted) (wanted, error) {
 func (u *unit) withoutEnv(ctx context.Context, w wanted, lost error) time.Duration {
 	if !errors.Is(lost, driver.ErrNotFound) {
 		u.adopted = true
-		u.expose(ctx, w, time.Now())
+		u.expose(ctx, w, time.Time{})
 		return u.tellRunning(w, proc.Status{State: proc.Running})
 	}
 	u.withdraw()

@@ -22,25 +22,35 @@ type checking struct {
 	checker    *check.Checker
 	generation int64
 	machine    string
+	started    time.Time            // of the process
 	told       []muster.CheckStatus // the statuses at the time of the last report
 	cancel     context.CancelFunc
 	done       chan struct{}
 }
 
-// expose publishes the service's port and starts its checks, unless they already run.
+// expose publishes the service's port and starts its checks, unless they already run. started is zero for a process
+// that the supervisor does not manage.
 func (u *unit) expose(ctx context.Context, w wanted, started time.Time) {
 	u.publish(w)
 	u.mu.Lock()
 	running := u.checking
 	u.mu.Unlock()
+	stuck := u.onStuck(w, started)
+	if running != nil && stuck != nil && !running.started.Equal(started) {
+		running = nil // the results of an earlier run must not end this run
+	}
 	if len(w.service.Checks) == 0 || running != nil && running.generation == w.service.Generation && running.machine == w.machine {
 		return
 	}
 	u.stopChecks()
 	checks, cancel := context.WithCancel(ctx)
 	c := &checking{
-		checker:    check.New(check.Options{Checks: w.service.Checks, Probe: u.probe(w), Started: started, Changed: u.nudge, Slots: u.m.slots}),
-		generation: w.service.Generation, machine: w.machine, cancel: cancel, done: make(chan struct{}),
+		checker:    check.New(check.Options{Checks: w.service.Checks, Probe: u.probe(w), Started: started, Changed: u.nudge, Slots: u.m.slots, Stuck: stuck}),
+		generation: w.service.Generation,
+		machine:    w.machine,
+		started:    started,
+		cancel:     cancel,
+		done:       make(chan struct{}),
 	}
 	go func() {
 		defer close(c.done)
@@ -49,6 +59,14 @@ func (u *unit) expose(ctx context.Context, w wanted, started time.Time) {
 	u.mu.Lock()
 	u.checking = c
 	u.mu.Unlock()
+}
+
+// onStuck returns the function that restarts the service when a check stays CRITICAL; nil if that was not requested.
+func (u *unit) onStuck(w wanted, started time.Time) func(string) {
+	if !w.service.Restart.OnCheck || started.IsZero() {
+		return nil
+	}
+	return func(name string) { u.m.supervisor.Fail(w.ref(), started, "its check "+name+" stayed CRITICAL") }
 }
 
 // publish requests the service's node port from the publisher.

@@ -154,7 +154,7 @@ func (u *unit) pass(ctx context.Context, w wanted) time.Duration {
 		return 0
 	case s.Announced:
 		u.adopted = true // its process was started by something other than muster
-		u.expose(ctx, w, time.Now())
+		u.expose(ctx, w, time.Time{})
 		return u.tellRunning(w, proc.Status{State: proc.Running})
 	case u.m.processes == nil:
 		u.tell(w, muster.ServiceReportInput{Status: muster.ServiceFailed, Health: muster.HealthBad, Reason: "this node cannot run services"})

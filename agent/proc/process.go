@@ -33,9 +33,10 @@ type keeper struct {
 	ref   driver.ProcessRef
 	woken chan struct{}
 
-	mu     sync.Mutex
-	want   want
-	status Status
+	mu      sync.Mutex
+	want    want
+	status  Status
+	failure *failure // from the last call of Fail
 }
 
 func (k *keeper) nudge() {

@@ -103,6 +103,9 @@ func (k *keeper) keep(ctx context.Context, w want) (wait time.Duration, err erro
 		}
 		return k.start(ctx, w, Memory{Generation: w.spec.Generation, Artifact: w.spec.Artifact})
 	}
+	if p, err = k.endFailed(ctx, w, p); err != nil {
+		return 0, err
+	}
 	if p.State != driver.Exited {
 		k.tell(k.describe(p, Running, ""))
 		return 0, nil

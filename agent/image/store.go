@@ -97,9 +97,21 @@ func (s *Store) Find(name string) (Image, error) {
 // look determines the init of the image.
 func (img *Image) look() {
 	img.Boot = exists(img.Path, "usr/lib/systemd/systemd") || exists(img.Path, "lib/systemd/systemd")
-	if !img.Boot && exists(img.Path, "sbin/init") {
+	if !img.Boot && exists(img.Path, "sbin/init") && !hasBusyboxInit(img.Path) {
 		img.Init = "/sbin/init"
 	}
+}
+
+// hasBusyboxInit reports whether /sbin/init is a link to busybox, as in Alpine. That init runs only as process 1, which
+// the payload of an instance is not.
+func hasBusyboxInit(root string) bool {
+	dir, err := os.OpenRoot(root)
+	if err != nil {
+		return false
+	}
+	defer dir.Close()
+	target, err := dir.Readlink("sbin/init")
+	return err == nil && filepath.Base(target) == "busybox"
 }
 
 // describe reads the metadata file, if there is one.

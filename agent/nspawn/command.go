@@ -11,11 +11,6 @@ import (
 	"github.com/muster-cloud/muster/agent/network"
 )
 
-// idle is the default command for images without an init.
-func idle() []string {
-	return []string{"/bin/sh", "-c", "trap 'exit 0' TERM INT; while :; do sleep 3600 & wait $!; done"}
-}
-
 // payload returns the command to run: that of the specification, else the image's init, else idle.
 func payload(spec driver.Spec, img image.Image) (command []string, boot bool) {
 	switch {
@@ -26,7 +21,7 @@ func payload(spec driver.Spec, img image.Image) (command []string, boot bool) {
 	case img.Init != "":
 		return []string{img.Init}, false
 	}
-	return idle(), false
+	return idle(rootfs(img.Path)), false
 }
 
 // arguments returns systemd-nspawn's command line.
@@ -34,7 +29,7 @@ func (r record) arguments(root string) []string {
 	args := []string{
 		"--quiet", "--keep-unit", fmt.Sprintf("--register=%t", r.Register),
 		"--directory=" + root, "--machine=" + r.Spec.Machine,
-		"--hostname=" + strings.ReplaceAll(r.Spec.Hostname, "_", "-"), // a host name has no underscores
+		"--hostname=" + hostname(r.Spec),
 		"--link-journal=no", "--resolv-conf=off", "--timezone=off",
 		"--no-new-privileges=yes", // set-user-id programs give no privileges; the same holds for services
 		"--oom-score-adj=500",     // the kernel kills a machine before its supervisor or the agent

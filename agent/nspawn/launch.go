@@ -103,6 +103,9 @@ func (d *Driver) start(ctx context.Context, m machine, lock *os.File) (*os.File,
 	if err != nil {
 		return nil, err
 	}
+	if err := d.seedVolumes(ctx, r); err != nil {
+		return nil, err
+	}
 	// Before the supervisor starts, because its copy of the mounts has to include the network namespace.
 	if addr, gateway, _ := r.Spec.Network(); addr.IsValid() { // already validated
 		if err := d.network.Add(m.name, addr, gateway); err != nil {

@@ -87,8 +87,8 @@ func TestPayload_BrokenImage(t *testing.T) {
 	spec := h.spec("a", "sleep 60")
 	spec.Image = "empty"
 	m, err := d.Launch(t.Context(), spec)
-	if err != nil || m.State != driver.Exited || !strings.HasPrefix(m.Reason, "could not start: ") || !strings.Contains(m.Reason, "/usr") {
-		t.Errorf("launched as %+v, %v, want systemd-nspawn's complaint about /usr", m, err)
+	if err != nil || m.State != driver.Exited || !strings.HasPrefix(m.Reason, "could not start: ") || !strings.Contains(m.Reason, "/bin/sh") {
+		t.Errorf("launched as %+v, %v, want systemd-nspawn's complaint about /bin/sh", m, err)
 	}
 	remove(t, d)
 }
@@ -104,13 +104,14 @@ func TestPayload_BootsSystemd(t *testing.T) {
 	if img, err := image.Open(filepath.Dir(root)).Find("debian"); err != nil || !img.Boot {
 		t.Errorf("found %+v, %v, want it bootable", img, err)
 	}
+	h.shell(t, "images/debian", "echo builder >etc/hostname")
 	spec := h.spec("a", "")
 	spec.Image, spec.Command, spec.CPUPercent, spec.MemoryMB = "debian", nil, 200, 1024
 	m := run(t, d, spec)
 	if comm, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", m.PID)); err != nil || string(comm) != "systemd\n" {
 		t.Errorf("process 1 is %q, %v", comm, err)
 	}
-	if got := within(t, d, spec.Machine, "systemctl show --property=Version --value; id -un"); !strings.HasSuffix(got, "\nroot\n") {
+	if got := within(t, d, spec.Machine, "systemctl show --property=Version --value; id -un; uname -n"); !strings.HasSuffix(got, "\nroot\na\n") {
 		t.Errorf("a command in it says %q", got)
 	}
 	p := startProcess(t, d, processSpec(spec.Machine, "exec sleep 600"))

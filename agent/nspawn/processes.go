@@ -73,12 +73,17 @@ func (d *Driver) planService(ctx context.Context, spec driver.ProcessSpec) (serv
 	if err != nil {
 		return serviceRecord{}, err
 	}
+	volumes, err := d.volumeGrants(r, spec.ProcessRef)
+	if err != nil {
+		return serviceRecord{}, err
+	}
 	return serviceRecord{
 		Spec:     spec,
 		Leader:   p.Leader,
 		Group:    r.Group.Below(processGroup + spec.Name),
 		Aside:    r.aside(),
 		HostBoot: r.HostBoot,
+		Volumes:  volumes,
 	}, nil
 }
 

@@ -35,6 +35,7 @@ type serviceRecord struct {
 	Group    cgroup.Group       `json:"group"`
 	Aside    cgroup.Group       `json:"aside"` // group of its supervisor
 	HostBoot string             `json:"hostBoot"`
+	Volumes  []volumeGrant      `json:"volumes,omitempty"`
 }
 
 // order is a command to start in a machine. It is passed in memory, because it has secrets.

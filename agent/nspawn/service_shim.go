@@ -105,6 +105,7 @@ func (a *attendant) start() (*exec.Cmd, error) {
 		return nil, err
 	}
 	defer log.Close()
+	a.record.grantVolumes(log)
 	null, err := os.Open(os.DevNull) // of the host: the machine may have replaced its own
 	if err != nil {
 		return nil, err

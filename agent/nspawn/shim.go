@@ -150,6 +150,9 @@ func (s *supervisor) run() error {
 	if err := s.mount(s.record); err != nil {
 		return err
 	}
+	if err := rootfs(s.path("root")).complete(s.record); err != nil {
+		return err
+	}
 	if err := s.setResolver(s.record.ResolvConf); err != nil {
 		return err
 	}

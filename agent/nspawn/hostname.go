@@ -1,0 +1,52 @@
+package nspawn
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/agent/driver"
+)
+
+const (
+	// hostsMark ends the lines of /etc/hosts that are replaced at each start.
+	hostsMark = " # set by muster"
+	// maxHosts is the size in bytes above which /etc/hosts is not changed.
+	maxHosts = 8 << 20
+)
+
+// hostname returns the host name of a machine, which cannot have underscores.
+func hostname(spec driver.Spec) string { return strings.ReplaceAll(spec.Hostname, "_", "-") }
+
+// setHostname writes the machine's name to /etc/hostname, from which an init sets it again, and to /etc/hosts.
+func (r rootfs) setHostname(spec driver.Spec) error {
+	name, address := hostname(spec), "127.0.1.1"
+	if spec.Addr != "" {
+		address, _, _ = strings.Cut(spec.Addr, "/")
+	}
+	hosts, err := r.text("/etc/hosts", maxHosts)
+	if err == nil {
+		err = r.replaceFile("/etc", "hosts", withHost(hosts, address, name), 0o644)
+	}
+	return errors.Join(err, r.replaceFile("/etc", "hostname", name+"\n", 0o644))
+}
+
+// withHost returns the text of /etc/hosts with a line for the machine, and with localhost if that is missing. The new
+// lines come first, because the first match wins.
+func withHost(hosts, address, name string) string {
+	var kept strings.Builder
+	added := "127.0.0.1 localhost" + hostsMark + "\n::1 localhost" + hostsMark + "\n"
+	for line := range strings.Lines(hosts) {
+		if strings.HasSuffix(strings.TrimSpace(line), hostsMark) {
+			continue
+		}
+		kept.WriteString(line)
+		if entry, _, _ := strings.Cut(line, "#"); slices.Contains(strings.Fields(entry), "localhost") {
+			added = ""
+		}
+	}
+	if !strings.EqualFold(name, "localhost") {
+		added += address + " " + name + hostsMark + "\n"
+	}
+	return added + kept.String()
+}

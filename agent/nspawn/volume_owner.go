@@ -1,0 +1,194 @@
+package nspawn
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/agent/driver"
+)
+
+// volumeGrant is a named, writable volume that the user of a process may become the owner of.
+type volumeGrant struct {
+	Bind   bind     `json:"bind"`
+	Image  rootfs   `json:"image"`
+	Mounts []string `json:"mounts"` // all mount points of the machine
+	Shared bool     `json:"shared"` // another machine or process that runs can write to it
+}
+
+// volumeGrants returns the grants for a process that starts in a machine.
+func (d *Driver) volumeGrants(r record, ref driver.ProcessRef) ([]volumeGrant, error) {
+	writable := func(v muster.VolumeMount) bool { return v.Name != "" && !v.ReadOnly }
+	if !slices.ContainsFunc(r.Spec.Volumes, writable) || len(r.Binds) != len(r.Spec.Volumes) {
+		return nil, nil
+	}
+	machines, _, err := d.statuses()
+	if err != nil {
+		return nil, err
+	}
+	processes, err := d.serviceNames(ref.Machine + ".")
+	if err != nil {
+		return nil, err
+	}
+	hasNeighbour := slices.ContainsFunc(processes, func(name string) bool {
+		return refOf(name) != ref && !d.serviceAt(refOf(name)).has("exit.json")
+	})
+	var mounts []string
+	for _, b := range r.Binds {
+		mounts = append(mounts, b.At)
+	}
+	var grants []volumeGrant
+	for n, v := range r.Spec.Volumes {
+		if !writable(v) {
+			continue
+		}
+		same := func(other muster.VolumeMount) bool { return writable(other) && other.Name == v.Name }
+		shared := hasNeighbour || slices.ContainsFunc(machines, func(m driver.Status) bool {
+			return m.Spec.Machine != ref.Machine && m.State != driver.Exited &&
+				slices.ContainsFunc(m.Spec.Volumes, same)
+		})
+		grants = append(grants, volumeGrant{r.Binds[n], rootfs(r.Root), mounts, shared})
+	}
+	return grants, nil
+}
+
+// grantVolumes makes the user of a process the owner of its volumes. Where it does not, it writes the reason to the
+// process's log: the process may only need to read, so it starts anyway.
+func (r serviceRecord) grantVolumes(log io.Writer) {
+	if len(r.Volumes) == 0 {
+		return
+	}
+	var who account
+	err := inside(r.Leader, func() (err error) {
+		who, err = lookUp(r.Spec.User)
+		return err
+	})
+	if err != nil || who.uid == 0 { // the start reports the error, and root can write anyway
+		return
+	}
+	for _, g := range r.Volumes {
+		if err := g.grant(who); err != nil {
+			fmt.Fprintf(log, "muster: the volume %s was not given to the user %s: %v\n", g.Bind.Rel, who.name, err)
+		}
+	}
+}
+
+// grant changes the owner of the volume and of the files that it was seeded with. The volume's directory comes last,
+// so the next start continues after a crash.
+func (g volumeGrant) grant(who account) error {
+	volume, err := g.Bind.openRoot()
+	if err != nil {
+		return err
+	}
+	defer volume.Close()
+	top, err := volume.Stat(".")
+	if err != nil || statOf(top).Uid == who.uid {
+		return err
+	}
+	if owner := statOf(top).Uid; owner != 0 && g.Shared {
+		return fmt.Errorf("it belongs to user %d, and another service or instance uses it", owner)
+	}
+	s := volumeScan{grant: g, volume: volume, uid: who.uid}
+	if s.source, err = g.Image.dir(g.Bind.At); err != nil {
+		return err
+	}
+	if s.source != nil {
+		defer s.source.Close()
+	}
+	if err := s.dir(".", 0); err != nil {
+		return err
+	}
+	for _, name := range s.seeded {
+		if err := volume.Lchown(name, int(who.uid), int(who.gid)); err != nil {
+			return err
+		}
+	}
+	dir, err := openDir(volume, ".")
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Chmod(top.Mode()|0o700), dir.Chown(int(who.uid), int(who.gid)), dir.Close())
+}
+
+// volumeScan searches a volume for data of other users.
+type volumeScan struct {
+	grant  volumeGrant
+	volume *os.Root
+	source *os.Root // the image's directory; nil: it has none
+	uid    uint32
+	seeded []string // unchanged copies from the image that belong to other users
+}
+
+// dir returns an error for the first entry below a directory that is data of another user.
+func (s *volumeScan) dir(name string, depth int) error {
+	if depth > walkDepth {
+		return fmt.Errorf("it has more than %d levels of directories", walkDepth)
+	}
+	dir, err := openDir(s.volume, name)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	for {
+		names, err := dir.Readdirnames(walkPart)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		for _, entry := range names {
+			if err := s.entry(path.Join(name, entry), depth); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (s *volumeScan) entry(name string, depth int) error {
+	info, err := s.volume.Lstat(name)
+	if err != nil {
+		return err
+	}
+	at := path.Join(s.grant.Bind.At, name)
+	leadsToMount := slices.ContainsFunc(s.grant.Mounts, func(mount string) bool { return muster.Within(mount, at) })
+	switch owner := statOf(info).Uid; {
+	case owner == s.uid:
+	case s.isSeeded(name, info):
+		s.seeded = append(s.seeded, name)
+	case name == lostAndFound && info.IsDir():
+	case leadsToMount && (info.IsDir() || info.Size() == 0): // created by systemd-nspawn
+	default:
+		return fmt.Errorf("%.200q belongs to user %d; to write there, run the service as that user or use chown",
+			at, owner)
+	}
+	if info.IsDir() {
+		return s.dir(name, depth+1)
+	}
+	return nil
+}
+
+// isSeeded reports whether an entry is an unchanged copy from the image.
+func (s *volumeScan) isSeeded(name string, info fs.FileInfo) bool {
+	if s.source == nil {
+		return false
+	}
+	original, err := s.source.Lstat(name)
+	if err != nil || original.Mode().Type() != info.Mode().Type() {
+		return false
+	}
+	if info.Mode().Type() == fs.ModeSymlink {
+		before, _ := s.source.Readlink(name)
+		now, err := s.volume.Readlink(name)
+		return err == nil && now == before
+	}
+	// Some file systems store whole seconds only.
+	sameTime := info.ModTime().Equal(original.ModTime()) ||
+		info.ModTime().Nanosecond() == 0 && info.ModTime().Unix() == original.ModTime().Unix()
+	return info.IsDir() || sameTime && info.Size() == original.Size()
+}

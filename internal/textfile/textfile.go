@@ -129,7 +129,8 @@ func byteOrder(raw []byte) binary.ByteOrder {
 func fromUTF16(raw []byte, order binary.ByteOrder) ([]byte, error) {
 	// A last line without any zero byte was appended by a program that writes UTF-8.
 	tail := raw[bytes.LastIndexByte(raw, 0)+1:]
-	if len(raw)%2 != 0 || order == binary.LittleEndian && len(tail) > 2 && utf8.Valid(tail) && bytes.HasSuffix(tail, []byte("\n")) {
+	mixed := order == binary.LittleEndian && len(tail) > 2 && utf8.Valid(tail) && bytes.HasSuffix(tail, []byte("\n"))
+	if len(raw)%2 != 0 || mixed {
 		return nil, errUTF16
 	}
 	text := make([]byte, 0, len(raw)/2)

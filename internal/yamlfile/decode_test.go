@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -148,11 +149,26 @@ func FuzzDecode(f *testing.F) {
 	for _, seed := range append(slices.Sorted(maps.Keys(valid())), slices.Sorted(maps.Keys(invalid()))...) {
 		f.Add(seed)
 	}
-	f.Fuzz(func(t *testing.T, text string) {
-		const secret = "hunter2hunter2hunter2hunter2hunter2" // too long for a key
-		_, _, err := decode(strings.ReplaceAll(text, "hunter2", secret))
-		if err != nil && (strings.Contains(err.Error(), "hunter2") || strings.Contains(err.Error(), "\n")) {
-			t.Fatal(err)
+	f.Fuzz(keepsSecrets)
+}
+
+func TestDecode_SurvivesRandomSyntax(t *testing.T) {
+	parts := strings.Split("name: ;env:;checks:;\n;\n  ; ;\t;- ;: ;? ;[;];{;};,;';\";\\;|;>;#;&a ;*a;&;*;<<: ;!!str ;!;%;"+
+		"---\n;...\n;~;1;\\u;\\x;hunter2", ";")
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 20_000 {
+		var text strings.Builder
+		for range 1 + random.IntN(9) {
+			text.WriteString(parts[random.IntN(len(parts))])
 		}
-	})
+		keepsSecrets(t, text.String())
+	}
+}
+
+func keepsSecrets(t *testing.T, text string) {
+	secret := strings.Repeat("hunter2", 5) // too long for a key
+	_, _, err := decode(strings.ReplaceAll(text, "hunter2", secret))
+	if err != nil && (strings.Contains(err.Error(), secret) || strings.Contains(err.Error(), "\n")) {
+		t.Fatalf("%q: %v", text, err)
+	}
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"strings"
 
@@ -27,11 +26,6 @@ func (e *environment) declare(f *pflag.FlagSet, short string) {
 		"environment variable `KEY=VALUE`; KEY alone copies the value from this shell; may be repeated")
 	f.StringArrayVar(&e.files, "env-file", nil,
 		"`FILE` with environment variables, one KEY=VALUE per line; may be repeated")
-}
-
-// read is like load, without the notes.
-func (e *environment) read(lookup func(string) (string, bool)) (muster.Map, error) {
-	return e.load(Std{LookupEnv: lookup, Err: io.Discard})
 }
 
 // load returns the variables and prints the notes on the files. --env overrides files, and later files override earlier

@@ -81,7 +81,7 @@ func serverFlags(f *pflag.FlagSet, o *server.Options) {
 	livenessFlags(f, o)
 	f.Var(&prefixValue{&o.InstanceNetwork}, "instance-network", "`NETWORK` of the instances; each node gets a /24 of it")
 	f.DurationVar(&o.AddressRest, "address-rest", o.AddressRest,
-		"time before the address of a terminated instance is used again")
+		"time before the address of a terminated instance, or an assigned node port, is used again")
 	f.Float64Var(&o.CPUOvercommit, "cpu-overcommit", o.CPUOvercommit,
 		"CPU that instances may reserve for each CPU of a node")
 	f.IntVar(&o.PublishFrom, "publish-from", o.PublishFrom,

@@ -15,6 +15,7 @@ const maxValues = 100_000
 type decoder struct {
 	*File
 	Options
+	text    string
 	targets map[*ast.AliasNode]ast.Node
 	values  int  // number of values visited
 	legacy  bool // the file has bytes that are not UTF-8
@@ -35,6 +36,9 @@ func (p position) child(key string, line int) position {
 }
 
 func (d *decoder) fail(at position, format string, args ...any) error {
+	if advice := d.pasted(at.line); advice != "" {
+		format, args = "%s", []any{advice}
+	}
 	return d.errorAt(at.line, at.key, fmt.Errorf(format, args...))
 }
 

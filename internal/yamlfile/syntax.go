@@ -1,6 +1,7 @@
 package yamlfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -24,7 +25,7 @@ var innerTab = regexp.MustCompile(`\S *\t[ \t]*\S`)
 
 // parse returns the only document of the text.
 func (d *decoder) parse(text string) (body ast.Node, err error) {
-	d.legacy = !utf8.ValidString(text)
+	d.text, d.legacy = text, !utf8.ValidString(text)
 	tokens := tokenize(text)
 	if err := d.checkTokens(tokens); err != nil {
 		return nil, err
@@ -118,7 +119,24 @@ func (d *decoder) syntaxError(err error) error {
 	case strings.ContainsAny(message, "]}"), strings.Contains(message, "flow"):
 		advice = "close each [ and {, and separate the items with commas"
 	}
-	return d.errorAt(line, "", errors.New("invalid YAML: "+advice))
+	return d.errorAt(line, "", errors.New("invalid YAML: "+cmp.Or(d.pasted(line), advice)))
+}
+
+// pasted returns advice if a line shows that it was copied from a web page or another format, or "".
+func (d *decoder) pasted(line int) string {
+	lines := strings.Split(d.text, "\n")
+	if line < 1 || line > len(lines) {
+		return ""
+	}
+	switch text := strings.TrimLeft(lines[line-1], " \t"); {
+	case strings.HasPrefix(text, "\u00a0"), strings.Contains(text, ":\u00a0"), strings.HasPrefix(text, "-\u00a0"):
+		return "replace the no-break spaces (U+00A0) with blanks"
+	case strings.HasPrefix(text, "```"):
+		return "remove the lines with ```"
+	case strings.HasPrefix(text, "//"):
+		return "start a comment with # instead of //"
+	}
+	return ""
 }
 
 // linker finds the value of each alias: that of the last anchor of this name before it.

@@ -22,42 +22,42 @@ type layer struct {
 
 // house lists the specific rows before the general ones; arrows point down.
 var house = []layer{
-	{".", nil, "the vocabulary stands on nothing, so that everything can stand on it"},
+	{".", []string{"internal/units"}, "the vocabulary needs only a parser, so that everything can stand on it"},
 	{"archive", nil, "what an image is on its way: all who read one check the same"},
-	{"keyfile", []string{".", "internal/replace"}, "secrets in files: all who keep one keep it the same way"},
+	{"keyfile", []string{".", "internal/replace", "internal/textfile"}, "secrets in files: all who keep one keep it the same way"},
 	{"local", []string{"."}, "how programs find the server of their machine: the commands write it and read it, and neither needs the other's code"},
 	{"registry/images", []string{".", "archive", "internal/replace"}, "a leaf like the others, on the format that it keeps"},
 	{"registry/internal/state", []string{"."}, "the state in memory knows no rules: package registry decides what is written"},
-	{"registry", []string{".", "registry/internal/state", "registry/watch", "registry/scheduler", "registry/liveness", "registry/auth"}, "the use cases know their parts, but no technology: what they need is an interface of their own"},
+	{"registry", []string{".", "registry/internal/state", "registry/watch", "registry/scheduler", "registry/liveness", "registry/auth", "internal/naming"}, "the use cases know their parts, but no technology: what they need is an interface of their own"},
 	{"registry/auth", []string{"."}, "what both ends of a connection spell the same: the client and the agent use it too"},
 	{"registry/...", []string{"."}, "leaves never import each other: what two of them need is vocabulary, or the registry's to connect"},
-	{"registration", []string{"."}, "a protocol, usable without the registry"},
+	{"registration", []string{".", "internal/textfile"}, "a protocol, usable without the registry"},
 	{"registration/natstest", []string{"."}, "it tests registration from outside"},
-	{"graph/scalar", []string{"."}, "how the vocabulary is written in GraphQL"},
+	{"graph/scalar", []string{".", "internal/units"}, "how the vocabulary is written in GraphQL"},
 	{"graph/generated", []string{".", "graph/scalar"}, "bound to the vocabulary, nothing between"},
 	{"graph/transport", []string{".", "registry", "registry/watch"}, "carries operations and streams, and does not know which there are"},
 	{"graph/transport/audit", nil, "only a test"},
 	{"graph", []string{".", "registry", "registry/watch", "graph/scalar", "graph/generated", "graph/transport"}, "resolvers parse, call once, and return"},
 	{"server/console", nil, "a page: it speaks to the API like everybody else"},
 	{"server/console/browsertest", nil, "only a test"},
-	{"server", []string{".", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/keepalive", "internal/replace"}, "the one place where the control plane is put together"},
+	{"server", []string{".", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload"}, "the one place where the control plane is put together"},
 	{"client/operations", []string{"."}, "generated from the schema"},
-	{"client", []string{".", "client/operations", "registry/auth", "internal/keepalive"}, "it speaks to a registry over the network, never to its code"},
+	{"client", []string{".", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
 	{"agent/driver", []string{"."}, "the seam: it knows no way to run an instance"},
 	{"agent/driver/drivertest", []string{".", "agent/driver"}, "every driver passes it, so it knows none"},
 	{"agent/image", []string{".", "archive", "agent/driver", "internal/distro"}, "a store of trees, which it unpacks"},
 	{"agent/network", []string{".", "agent/driver", "internal/thread"}, "a leaf like the others, which enters namespaces"},
-	{"agent/nspawn", []string{".", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro"}, "a driver is put together from parts that know neither it nor each other"},
+	{"agent/nspawn", []string{".", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile"}, "a driver is put together from parts that know neither it nor each other"},
 	{"agent/deploy", []string{".", "agent/driver", "agent/proc", "agent/check", "agent/artifact"}, "a service is put together from parts that know neither it nor each other"},
 	{"agent/artifact", []string{".", "internal/replace"}, "a cache of files, which must survive a power failure"},
 	{"agent/...", []string{".", "agent/driver"}, "leaves never import each other: the agent connects them"},
 	{"agent", []string{".", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace"}, "a node needs the API and its driver, nothing of the control plane"},
-	{"cli/render", []string{".", "client", "internal/replace"}, "an output that reads the API"},
+	{"cli/render", []string{".", "client", "internal/replace", "internal/textfile", "internal/yamlfile"}, "an output that reads the API"},
 	{"cli/render/tooltest", nil, "only a test"},
 	{"cli/sim", []string{".", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
 	{"cli/machine", []string{".", "examples/systemd"}, "it carries the program and its units to another machine, and knows nothing of either"},
 	{"cli/doctor", []string{".", "client", "agent/...", "internal/distro"}, "it asks the packages whose needs it checks"},
-	{"cli", []string{".", "archive", "keyfile", "local", "client", "registry/auth", "registration", "server", "agent", "agent/...", "cli/render", "cli/sim", "cli/doctor", "cli/machine", "internal/backup"}, "commands hand over to the package that does it"},
+	{"cli", []string{".", "archive", "keyfile", "local", "client", "registry/auth", "registration", "server", "agent", "agent/...", "cli/render", "cli/sim", "cli/doctor", "cli/machine", "internal/backup", "internal/envfile", "internal/naming", "internal/textfile", "internal/units", "internal/upload", "internal/yamlfile"}, "commands hand over to the package that does it"},
 	{"cmd/muster", []string{"cli"}, "main hands over"},
 	{"examples/systemd", nil, "only files"},
 	{"internal/keepalive", nil, "both ends of a connection tell a dead peer in the same way"},
@@ -71,6 +71,12 @@ var house = []layer{
 	{"internal/backup/targettest", nil, "only a test"},
 	{"internal/backup", []string{".", "internal/replace"}, "a format and where it is written to: what is in a backup is the server's business"},
 	{"internal/build/reference", []string{"cli"}, "it prints the command tree into the manual"},
+	{"internal/units", nil, "the root package imports it"},
+	{"internal/textfile", nil, "it decodes text and knows no format"},
+	{"internal/envfile", []string{"internal/textfile"}, "a file format knows no command"},
+	{"internal/yamlfile", []string{"internal/units"}, "callers describe their formats to it"},
+	{"internal/naming", []string{"."}, "client and registry resolve names by the same rules"},
+	{"internal/upload", []string{".", "internal/replace"}, "commands, server and nodes share it, so it imports none of them"},
 	{"internal/...", nil, "tools of the repository"},
 }
 
@@ -206,9 +212,12 @@ func reach(p *packages.Package) map[string][]string {
 }
 
 func TestImports_RootIsStandardLibraryOnly(t *testing.T) {
-	for path, imported := range load(t)["."].Imports {
-		if imported.Module != nil {
-			t.Errorf("the root package imports %s, but whoever imports the vocabulary must get nothing else", path)
+	ours := load(t)
+	for _, name := range []string{".", "internal/units"} {
+		for path, imported := range ours[name].Imports {
+			if imported.Module != nil && relative(path) != "internal/units" {
+				t.Errorf("%s imports %s, but whoever imports the vocabulary must get nothing else", name, path)
+			}
 		}
 	}
 }

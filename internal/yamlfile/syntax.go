@@ -59,7 +59,8 @@ func tokenize(text string) (tokens token.Tokens) {
 		if t.Type == token.CommentType || t.Type == token.DocumentHeaderType && previous == t.Type {
 			continue
 		}
-		if written := strings.TrimSpace(t.Origin); written != t.Value && strings.ReplaceAll(written, "\t", "") == t.Value {
+		written := strings.TrimSpace(t.Origin)
+		if written != t.Value && strings.ReplaceAll(written, "\t", "") == t.Value {
 			t.Type, t.Value = token.StringType, written
 		}
 		tokens, previous = append(tokens, t), t.Type
@@ -91,8 +92,8 @@ func (d *decoder) checkTokens(tokens token.Tokens) error {
 			}
 		case token.AnchorType, token.AliasType:
 			if !d.Aliases {
-				return d.errorAt(t.Position.Line, "", errors.New(
-					"anchors and aliases are not supported; write the value out, or quote text that starts with * or &"))
+				return d.errorAt(t.Position.Line, "", errors.New("anchors and aliases are not supported; "+
+					"write the value out, or quote text that starts with * or &"))
 			}
 		}
 		if depth+dashes > maxDepth {

@@ -3,6 +3,7 @@ package registry
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -151,6 +152,32 @@ func record(entries []*muster.AuditEntry) Mutation {
 	}
 }
 
+// auditBefore reads entries of the audit. A target that is a unique name also selects the entries about its object. An
+// ambiguous one is refused only if no entry has that very text, as those about an image of the same name do.
+func (r *Registry) auditBefore(
+	ctx context.Context, f *muster.AuditFilter, before int64, limit int,
+) ([]*muster.AuditEntry, error) {
+	entries, err := r.History.AuditBefore(ctx, f, before, limit)
+	if err != nil || f == nil || f.Target == nil {
+		return entries, err
+	}
+	ids, err := r.targetIDs(*f.Target)
+	if err != nil && len(entries) == 0 && before == 0 {
+		return nil, err
+	}
+	for _, id := range ids {
+		byID := *f
+		byID.Target = &id
+		more, err := r.History.AuditBefore(ctx, &byID, before, limit)
+		if err != nil {
+			return nil, err
+		}
+		entries = append(entries, more...)
+	}
+	slices.SortFunc(entries, func(a, b *muster.AuditEntry) int { return cmp.Compare(b.ID, a.ID) })
+	return entries[:min(len(entries), limit)], nil
+}
+
 // Audit returns a page of the audit, newest first.
 func (r *Registry) Audit(ctx context.Context, f *muster.AuditFilter, page muster.PageInput) (*muster.AuditConnection, error) {
 	limit, err := page.Limit()
@@ -166,7 +193,7 @@ func (r *Registry) Audit(ctx context.Context, f *muster.AuditFilter, page muster
 		return nil, err
 	}
 	r.flushRefusals(ctx)
-	entries, err := r.History.AuditBefore(ctx, f, before, limit+1)
+	entries, err := r.auditBefore(ctx, f, before, limit+1)
 	if err != nil {
 		return nil, err
 	}

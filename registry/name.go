@@ -1,6 +1,9 @@
 package registry
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/naming"
 )
@@ -114,6 +117,22 @@ func withInstanceID(v View, f *muster.ServiceFilter) (*muster.ServiceFilter, err
 	resolved := *f
 	resolved.InstanceID = &id
 	return &resolved, err
+}
+
+// targetIDs returns the ids of the service, the instance and the access key of a name; none for an id.
+func (r *Registry) targetIDs(name string) ([]string, error) {
+	v := r.View()
+	if v.LiveNode(name) != nil || naming.IsInstanceID(name) || naming.IsServiceID(name) || naming.IsKeyID(name) {
+		return nil, nil
+	}
+	service, serviceErr := serviceID(v, muster.ServiceID(name))
+	instance, instanceErr := instanceID(v, muster.InstanceID(name))
+	key, keyErr := r.keyID(v, muster.KeyID(name))
+	if err := cmp.Or(serviceErr, instanceErr, keyErr); err != nil {
+		return nil, err
+	}
+	ids := []string{string(service), string(instance), string(key)}
+	return slices.DeleteFunc(ids, func(id string) bool { return id == name }), nil
 }
 
 // withKeyID returns a filter in which the name of an access key is replaced by its id.

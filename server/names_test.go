@@ -71,6 +71,7 @@ func namedCalls() map[string]namedCall {
 	add("serviceChanges.filter.instanceId", "instance", "subscription", inInstance, host)
 	add("changes.objectId", "service", "query", "objectId: %q", "edges { node { objectId } }")
 	add("auditLog.filter.key", "accessKey", "query", "filter: {key: %q}", "edges { node { key } }")
+	add("auditLog.filter.target", "accessKey", "query", "filter: {target: %q}", "edges { node { target } }")
 	return calls
 }
 

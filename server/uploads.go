@@ -56,8 +56,8 @@ func (s *Server) storeUpload(r *http.Request, control *http.ResponseController) 
 	return u, s.registry.AuditUpload(r.Context(), u)
 }
 
-// getUpload sends an upload: GET /uploads/SHA256, with support for ranges. A node gets only the uploads of its own
-// services.
+// getUpload sends an upload: GET /uploads/SHA256, with support for ranges. A node gets only the uploads of the
+// services that it runs.
 func (s *Server) getUpload() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		checksum := r.PathValue("sha256")

@@ -50,7 +50,8 @@ func (c *Client) Upload(ctx context.Context, name string, body io.Reader, size i
 	}
 	if stored.SHA256 != checksum {
 		return nil, muster.Errorf(muster.Unavailable,
-			"the upload was damaged in transit: its checksum is %.64q instead of %s; try again", stored.SHA256, checksum)
+			"the upload was damaged in transit: its checksum is %.64q instead of %s; try again",
+			stored.SHA256, checksum)
 	}
 	return stored, nil
 }

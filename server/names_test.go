@@ -64,7 +64,8 @@ func namedCalls() map[string]namedCall {
 	}
 	const host, inInstance = "service { instanceId }", "filter: {instanceId: %q}"
 	add("labelInstance.input.id", "instance", "mutation", `input: {id: %q, set: {a: "b"}}`, "instance { id }")
-	add("deployService.input.instanceId", "instance", "mutation", `input: {instanceId: %q, name: "x", command: "x"}`, host)
+	add("deployService.input.instanceId", "instance", "mutation",
+		`input: {instanceId: %q, name: "x", command: "x"}`, host)
 	add("registerService.input.instanceId", "instance", "mutation", `input: {instanceId: %q, name: "x"}`, host)
 	add("reportCheck.input.serviceId", "service", "mutation", `input: {serviceId: %q, check: "x", status: OK}`, host)
 	add("services.filter.instanceId", "instance", "query", inInstance, "edges { node { instanceId } }")
@@ -79,7 +80,8 @@ func namedCalls() map[string]namedCall {
 func (w *town) create(kind, name, node string) string {
 	w.t.Helper()
 	if kind == "accessKey" {
-		w.keys[name] = w.must(admin, fmt.Sprintf(`mutation { createAccessKey(input: {name: %q, role: ADMIN}) { text } }`,
+		w.keys[name] = w.must(admin, fmt.Sprintf(
+			`mutation { createAccessKey(input: {name: %q, role: ADMIN}) { text } }`,
 			name), "createAccessKey", "text")
 		w.must(name, `mutation { createJoinToken(input: {}) { revision } }`) // for the audit log
 		return idOf(w.keys[name])

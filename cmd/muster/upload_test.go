@@ -22,8 +22,8 @@ func TestUpload(t *testing.T) {
 	until(t, "the node is there", func() bool { return strings.Contains(g.muster("node", "list"), "HEALTHY") })
 	command(t, "sh", "-ec", uploadedSite, g.dir)
 	site, data, backup := filepath.Join(g.dir, "site"), filepath.Join(g.dir, "server"), filepath.Join(g.dir, "backup")
-	said, err := g.net.command(hostServer,
-		"service", "deploy", "bakery", "--type", "NANO", "--upload", site, "--wait", "--", "./start.sh").CombinedOutput()
+	said, err := g.net.command(hostServer, "service", "deploy", "bakery",
+		"--type", "NANO", "--upload", site, "--wait", "--", "./start.sh").CombinedOutput()
 	if err != nil || !strings.Contains(string(said), `warning: the upload includes ".env"`) {
 		t.Fatalf("%v: %s", err, said)
 	}

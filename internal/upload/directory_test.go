@@ -66,7 +66,7 @@ func TestDirectory_TheSameFilesGiveTheSameBytes(t *testing.T) {
 }
 
 func TestDirectory_ReportsSensitiveAndSkippedFiles(t *testing.T) {
-	dir := directory(t, ".env", ".env.example", ".git/HEAD", ".gitignore", "api/.env.local", "environment.go", "tls.key")
+	dir := directory(t, ".env", ".env.example", ".git/HEAD", ".gitignore", "api/.env.local", "env.go", "tls.key")
 	must(t, syscall.Mkfifo(dir+"/pipe", 0o600))
 	d, err := upload.Scan(dir)
 	must(t, err)

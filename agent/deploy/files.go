@@ -71,7 +71,7 @@ func (u *unit) deploy(ctx context.Context, w wanted) (done bool, err error) {
 	}
 }
 
-// retryFetch reports whether another attempt follows the one that ended with err, and adds the next step to a final
+// retryFetch reports whether to retry after an attempt has ended with err, and adds the next step to a final
 // error. Uploads are retried without limit, so that a restart of the server fails no service.
 func retryFetch(from string, try int, err error) (bool, error) {
 	code, uploaded := muster.CodeOf(err), muster.UploadChecksum(from) != ""

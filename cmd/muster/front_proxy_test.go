@@ -29,7 +29,7 @@ func (p *proxy) servers() (all []string) {
 	text, _ := os.ReadFile(p.file)
 	for line := range strings.Lines(string(text)) {
 		if strings.HasPrefix(line, "    server ") {
-			words := strings.Fields(line)
+			words := strings.Fields(strings.Replace(line, " max_fails=0", "", 1))
 			all = append(all, strings.TrimSuffix(words[len(words)-1], ";"))
 		}
 	}

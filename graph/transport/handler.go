@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"net/http"
 	"sync"
@@ -26,6 +27,7 @@ type Handler struct {
 	groups    *groups
 	guard     *guard
 	crossSite *http.CrossOriginProtection
+	originKey []byte // signs origin tokens
 	upgrader  *websocket.Upgrader
 	bodies    chan struct{} // one token for each body above the usual limit
 	count     counters
@@ -48,6 +50,7 @@ func New(es graphql.ExecutableSchema, hub *watch.Hub, options Options) *Handler 
 		documents:  documents{newCache[string, *ast.QueryDocument](options.DocumentCache)},
 		payloads:   newCache[payloadKey, []byte](options.PayloadCache),
 		crossSite:  http.NewCrossOriginProtection(),
+		originKey:  []byte(rand.Text()),
 		bodies:     make(chan struct{}, options.Limits.AgentBodies),
 		conns:      map[*conn]struct{}{},
 		principals: map[string]int{},

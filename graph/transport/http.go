@@ -65,6 +65,7 @@ func (h *Handler) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		x.refuseError(err)
 		return
 	}
+	h.issueOriginToken(w, r)
 	params, size, release, ok := x.read()
 	if !ok {
 		return

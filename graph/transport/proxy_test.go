@@ -26,6 +26,36 @@ func TestUpgrade_BelievesTheBrowserWhenHostDiffers(t *testing.T) {
 	}
 }
 
+func TestUpgrade_AcceptsOnlyTheTokenOfItsOrigin(t *testing.T) {
+	const own, other = "https://ops.example:8443", "https://ops.example"
+	f := newFixture(t, transport.Options{})
+	token := func(f *fixture, origin, site string) string {
+		header := map[string]string{"Origin": origin, "Sec-Fetch-Site": site}
+		response, _ := f.exchange("POST", "/", `{"query":"{__typename}"}`, header)
+		return response.Header.Get("Muster-Origin-Token")
+	}
+	dialer := websocket.Dialer{Subprotocols: []string{"graphql-transport-ws"}}
+	for name, tc := range map[string]struct {
+		origin, token string
+		want          int
+	}{
+		"its own":           {own, token(f, own, "same-origin"), 101},
+		"of another origin": {other, token(f, own, "same-origin"), 403},
+		"of another server": {own, token(newFixture(t, transport.Options{}), own, "same-origin"), 403},
+		"of another site":   {other, token(f, other, "same-site"), 403},
+		"of no page":        {other, token(f, other, "none"), 403},
+		"of an opaque page": {"null", token(f, "null", "same-origin"), 403},
+	} {
+		conn, response, err := dialer.Dial(f.wsURL()+"?origin-token="+tc.token, http.Header{"Origin": {tc.origin}})
+		if err == nil {
+			_ = conn.Close()
+		}
+		if response == nil || response.StatusCode != tc.want {
+			t.Errorf("%s: got %v, %v, want %d", name, response, err, tc.want)
+		}
+	}
+}
+
 func TestHTTP_NamesASwallowedUpgrade(t *testing.T) {
 	f := newFixture(t, transport.Options{})
 	response, body := f.exchange("GET", "/", "", map[string]string{"Sec-WebSocket-Key": "AAAAAAAAAAAAAAAAAAAAAA=="})

@@ -42,11 +42,10 @@ func (h *Handler) newUpgrader() *websocket.Upgrader {
 }
 
 // SameOrigin accepts programs, which send no Origin header, and web pages of the server's own host or of an allowed
-// origin. A proxy may have changed Host, so the browser's own verdict in Sec-Fetch-Site, which pages cannot set, is
-// accepted too.
+// origin. A proxy may have changed Host, so the browser's own verdict is accepted too.
 func (h *Handler) SameOrigin(r *http.Request) bool {
 	origin := r.Header.Get("Origin")
-	if origin == "" || slices.Contains(h.options.Origins, origin) || r.Header.Get("Sec-Fetch-Site") == "same-origin" {
+	if origin == "" || slices.Contains(h.options.Origins, origin) || fromOwnOrigin(r) || h.hasOriginToken(r) {
 		return true
 	}
 	u, err := url.Parse(origin)

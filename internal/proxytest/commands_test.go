@@ -49,7 +49,8 @@ func TestCommands(t *testing.T) {
 				u.start(nil, "logs --follow i-1").await(t, "ready")
 				contains(t, u.muster(42, "exec i-1 -- exit 42 hello"), "hello")
 				u.piped(archive(t, 2<<20), 0, "image import large -")
-				contains(t, u.muster(0, "service deploy web --type NANO --wait -- idle"), "HEALTHY")
+				app := write(t, t.TempDir(), "app.tar", archive(t, 2<<20).String())
+				contains(t, u.muster(0, "service deploy web --upload "+app+" --type NANO --wait -- idle"), "HEALTHY")
 				u.muster(0, "backup create --images "+filepath.Join(t.TempDir(), "backup"))
 				if audit := u.muster(0, "audit"); strings.Contains(audit, "authenticate") {
 					t.Errorf("a probe counted as a failed attempt:\n%s", audit)

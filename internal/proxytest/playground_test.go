@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	playground  = flag.String("playground", "nginx", "proxies for TestPlayground, separated by commas")
+	playground  = flag.String("playground", "", "more proxies for TestPlayground, separated by spaces")
 	screenshots = flag.String("screenshots", "", "directory for screenshots of the playground")
 )
 
@@ -81,9 +81,12 @@ func TestPlayground(t *testing.T) {
 			write(t, *screenshots, path.Base(t.Name())+".png", string(png))
 		}
 	}
-	for proxy := range strings.SplitSeq(*playground, ",") {
+	for proxy := range strings.FieldsSeq(*playground) {
 		t.Run(proxy, func(t *testing.T) { visit(t, newCluster(t).behind(t, proxy, "/muster"), event) })
 	}
+	t.Run("changed Host", func(t *testing.T) {
+		visit(t, newCluster(t).behind(t, "nginx", "/muster", hostLine, ""), event)
+	})
 	t.Run("swallowed upgrade", func(t *testing.T) {
 		visit(t, newCluster(t).behind(t, "nginx", "/muster", upgradeLine, ""), "configure the proxy")
 	})

@@ -66,6 +66,8 @@ func TestRefusalsOfAProxyAreExplained(t *testing.T) {
 func TestLimitOfAProxyIsExplained(t *testing.T) {
 	u := newCluster(t).behind(t, "nginx", "/muster", "client_max_body_size 0;", "")
 	contains(t, u.piped(archive(t, 16<<20), 1, "image import large -"), "client_max_body_size")
+	app := write(t, t.TempDir(), "app.tar", archive(t, 16<<20).String())
+	contains(t, u.muster(1, "service deploy web --type NANO --upload "+app+" -- idle"), "client_max_body_size")
 }
 
 func TestStoppedServerIsExplained(t *testing.T) {

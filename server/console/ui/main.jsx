@@ -1,4 +1,4 @@
-import { api, end, forget, headersOf, linked, reasonOf, resume, signIn, takeCode } from './session.js';
+import { api, end, forget, headersOf, linked, originToken, reasonOf, resume, signIn, takeCode } from './session.js';
 import { useCallback, useEffect, useMemo, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import { GraphiQL } from 'graphiql';
@@ -44,7 +44,7 @@ const explained = (client) => ({
 function connect(session, ended) {
   const headers = headersOf(session.key);
   const wsClient = createClient({
-    url: socket.href,
+    url: async () => `${socket.href}?origin-token=${await originToken(session.key)}`,
     lazy: true,
     connectionParams: headers,
     shouldRetry: (event) => 'code' in event && event.code !== forbidden,

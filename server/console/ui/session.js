@@ -33,15 +33,19 @@ export async function reasonOf(response) {
   return body?.errors?.[0]?.message ?? `The server, or a proxy in front of it, answered ${response.status}.`;
 }
 
-async function post(url, key, body) {
-  const response = await fetch(url, {
+function send(url, key, body) {
+  return fetch(url, {
     method: 'POST',
     headers: { 'content-type': 'application/json', ...headersOf(key) },
     body: JSON.stringify(body),
     cache: 'no-store',
     credentials: 'omit',
     redirect: 'error',
-  }).catch(() => {
+  });
+}
+
+async function post(url, key, body) {
+  const response = await send(url, key, body).catch(() => {
     throw new Refusal(0, 'The server does not answer: is it running? Load this page again when it is.');
   });
   if (!response.ok) throw new Refusal(response.status, await reasonOf(response));
@@ -52,6 +56,13 @@ async function ask(key, query) {
   const { data, errors } = await post(api, key, { query });
   if (errors) throw new Refusal(200, errors[0].message, errors[0].extensions?.code);
   return data;
+}
+
+// originToken returns the proof that this page has the server's origin, or ''. A WebSocket needs it behind a proxy that
+// changes the header Host.
+export async function originToken(key) {
+  const response = await send(api, key, { query: '{ __typename }' }).catch(() => null);
+  return response?.headers.get('muster-origin-token') ?? '';
 }
 
 // whoIs returns the session of a key; '' is nobody, which is enough where no key is asked for.

@@ -179,6 +179,7 @@ func (w *serviceWatch) onService(e client.Event) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
+	case w.outcome != undecided: // an event that was in flight must not undo the result
 	case e.Service != nil && e.Service.ID == w.service.ID:
 		w.service, w.present = e.Service, true
 		w.show(e.Service)

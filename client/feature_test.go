@@ -33,7 +33,9 @@ func (s *upgradable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	document, refused := gqlparser.LoadQueryWithRules(s.schema.Load(), in.Query, rules.NewDefaultRules())
 	if refused == nil {
 		if _, err := validator.VariableValues(s.schema.Load(), document.Operations[0], in.Variables); err != nil {
-			refused = gqlerror.List{gqlerror.WrapIfUnwrapped(err)}
+			e := gqlerror.WrapIfUnwrapped(err) // servers move the path below variable.input to the extensions
+			e.Extensions, e.Path = map[string]any{"code": "INVALID", "field": e.Path[2:].String()}, nil
+			refused = gqlerror.List{e}
 		}
 	}
 	w.Header().Set("Content-Type", "application/json")

@@ -171,10 +171,9 @@ func (a adapting) MakeRequest(ctx context.Context, req *graphql.Request, resp *g
 
 // nameUnknownInputs completes the message with which an older server refuses a newer field of an input.
 func nameUnknownInputs(answer gqlerror.List) {
-	const prefix = 2 // the path starts with "variable" and the name of the variable
 	for _, e := range answer {
-		if e != nil && e.Message == "unknown field" && len(e.Path) > prefix {
-			e.Message += " " + e.Path[prefix:].String() + ": the server is older than this client; upgrade the " +
+		if e != nil && e.Message == "unknown field" && text(e.Extensions["field"]) != "" {
+			e.Message += " " + text(e.Extensions["field"]) + ": the server is older than this client; upgrade the " +
 				"server, or omit the setting"
 		}
 	}

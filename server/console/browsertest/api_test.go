@@ -122,7 +122,7 @@ func (s *site) create(admin, name string, role muster.Role) string {
 // link makes a link that signs its holder in.
 func (s *site) link(key string) string {
 	s.t.Helper()
-	made, err := s.as(key).CreateSignIn(s.t.Context(), time.Minute)
+	made, err := s.as(key).CreateSignIn(s.t.Context(), 10*time.Minute)
 	if err != nil {
 		s.t.Fatal(err)
 	}

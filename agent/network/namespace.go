@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
+	"path/filepath"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
@@ -42,10 +43,32 @@ func deleteNamespace(name string) error {
 		return fmt.Errorf("unmount %s: %w", path, err)
 	}
 	// Removing the file also detaches its mounts in other mount namespaces, such as those of supervisors.
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err = os.Remove(path); errors.Is(err, unix.EBUSY) {
+		err = removeCovered(path)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("network namespace %s: %w", name, err)
 	}
 	return nil
+}
+
+// removeCovered removes a file that has a mount which no path leads to. `ip netns add` causes this when it mounts the
+// directory over itself. A temporary mount namespace can drop both mounts without affecting other programs.
+func removeCovered(path string) error {
+	return thread.Run(func() error {
+		if err := unix.Unshare(unix.CLONE_FS | unix.CLONE_NEWNS); err != nil {
+			return fmt.Errorf("create a mount namespace: %w", err)
+		}
+		if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
+			return fmt.Errorf("make the mounts private: %w", err)
+		}
+		for _, mount := range []string{filepath.Dir(path), path} {
+			if err := unix.Unmount(mount, unix.MNT_DETACH); err != nil {
+				return fmt.Errorf("unmount %s: %w", mount, err)
+			}
+		}
+		return os.Remove(path)
+	})
 }
 
 // configure sets lo and eth0 up in the namespace, and adds the address and the default route.

@@ -33,6 +33,8 @@ type Renderer struct {
 
 	outputs []*output
 	whole   bool // a complete answer was received
+
+	reloaded time.Time // when the last reload command ended
 }
 
 // New returns a renderer. It returns an error if a target or option is invalid.
@@ -128,6 +130,7 @@ func (r *Renderer) reload(ctx context.Context, group []*output) error {
 	var failed error
 	if first.Reload != "" {
 		said, failed = shell(first.Reload, first.file.path, first.timeout()).run(context.WithoutCancel(ctx))
+		r.reloaded = time.Now()
 	}
 	var problems []error
 	for _, o := range group {

@@ -21,6 +21,10 @@ const (
 	longestCommandPause = 10 * time.Second
 )
 
+// reloadGap is the minimum time after a reload until the next render. A reload command often only sends a signal, and
+// HAProxy drops that signal while it still handles the previous one.
+const reloadGap = time.Second
+
 // Run renders all files now and after each change, until ctx ends or the server permanently refuses the watch. Failures
 // are logged and retried. After a lost connection the watch resumes; the files are kept meanwhile. From o, only the
 // hooks are used.
@@ -52,6 +56,11 @@ func (r *Renderer) keep(ctx context.Context, f *feed) error {
 			if err := r.settle(ctx, f); err != nil {
 				return err
 			}
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(time.Until(r.reloaded.Add(reloadGap))):
 		}
 		began := time.Now()
 		err := r.follow(ctx, f)

@@ -61,6 +61,7 @@ func TestRun_FollowsAfterAQuietWindow(t *testing.T) {
 		if k.reloads() != 1 || strings.Count(k.read(), "\n") != 3 {
 			t.Fatalf("%d reloads, %s", k.reloads(), k.read())
 		}
+		time.Sleep(time.Second)
 		k.source.events <- removed(entry(2))
 		time.Sleep(render.DefaultQuiet - time.Millisecond)
 		synctest.Wait()
@@ -71,6 +72,22 @@ func TestRun_FollowsAfterAQuietWindow(t *testing.T) {
 		synctest.Wait()
 		if k.reloads() != 2 || k.read() != "10.0.0.1:8080\n10.0.0.3:8080\n" {
 			t.Errorf("%d reloads, %s", k.reloads(), k.read())
+		}
+	})
+}
+
+func TestRun_KeepsASecondBetweenReloads(t *testing.T) {
+	k := watched(t)
+	synctest.Test(t, func(t *testing.T) {
+		defer k.following()()
+		time.Sleep(render.DefaultQuiet + time.Millisecond)
+		k.source.events <- registered(entry(1))
+		for before, pause := range []time.Duration{990 * time.Millisecond, 20 * time.Millisecond} {
+			time.Sleep(pause)
+			synctest.Wait()
+			if got := k.reloads(); got != before+1 {
+				t.Errorf("%d reloads, want %d", got, before+1)
+			}
 		}
 	})
 }

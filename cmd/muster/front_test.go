@@ -35,7 +35,7 @@ func newFront(t *testing.T) *front {
 // deploy deploys web services that say their names, each into a new instance, and waits until they are healthy.
 func (f *front) deploy(n *lightNode, names ...string) {
 	f.t.Helper()
-	id, size, drain := n.id(), muster.Nano, 3*time.Second
+	id, size, drain := n.id(), muster.Nano, 5*time.Second
 	for _, name := range names {
 		page := fmt.Sprintf("mkdir -p /tmp/w && echo %s >/tmp/w/index.html && echo muster_test_up 1 >/tmp/w/metrics && exec httpd -f -p 8080 -h /tmp/w", name)
 		s, err := f.api.DeployService(f.t.Context(), muster.DeployServiceInput{

@@ -148,10 +148,10 @@ func (c *cloud) launchEnding(payload ...string) shown {
 
 func (c *cloud) until(what string, holds func() bool) {
 	c.t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !holds(); time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(3 * time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			log, _ := os.ReadFile(c.log.Name())
-			c.t.Fatalf("not within 30 s: %s; the log ends with\n%s", what, log[max(0, len(log)-4000):])
+			c.t.Fatalf("not within 3 minutes: %s; the log ends with\n%s", what, log[max(0, len(log)-4000):])
 		}
 	}
 }

@@ -73,7 +73,7 @@ func (r *rendered) read() string {
 func (r *rendered) command(mayMount bool, check, reload string) *exec.Cmd {
 	args := []string{"muster", "render", "--server", r.s.url, "-t", r.dir + "/template", "-o", r.path, "--check", check, "--reload", reload}
 	if !mayMount {
-		args = append([]string{"setpriv", "--bounding-set=-sys_admin", "--"}, args...)
+		args = append([]string{"setpriv", "--bounding-set=-sys_admin", "--inh-caps=-sys_admin", "--"}, args...)
 	}
 	c := exec.Command(args[0], args[1:]...)
 	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

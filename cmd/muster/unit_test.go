@@ -19,9 +19,14 @@ func (n node) withNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	libraries := regexp.MustCompile(`/\S+`).FindAllString(command(t, "ldd", program), -1)
+	// Debian's Node.js loads these modules of its own from files.
+	for _, module := range []string{"acorn*", "cjs-module-lexer", "minimatch", "undici"} {
+		found, _ := filepath.Glob("/usr/share/nodejs/" + module) // the patterns are valid
+		libraries = append(libraries, found...)
+	}
 	root := filepath.Join(n.Dir, "var-tmp/agent/images/minimal")
 	command(t, "install", "-D", program, filepath.Join(root, "opt/node"))
-	command(t, "cp", append([]string{"--dereference", "--parents", "--target-directory=" + root}, libraries...)...)
+	command(t, "cp", append([]string{"-RL", "--parents", "--target-directory=" + root}, libraries...)...)
 }
 
 // TestSystemd_AgentUnit starts the shipped unit of an agent before there is a server, and runs a program in an instance that

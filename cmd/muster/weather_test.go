@@ -31,6 +31,8 @@ const (
 	// weatherSlack is the extra time allowed for a busy machine.
 	weatherSlack  = 5 * time.Second
 	weatherAgents = 5
+	// weatherCommit is how much shorter a span may look: it begins at a decision, and a change has its commit's time.
+	weatherCommit = time.Second
 )
 
 // weather is a real server and five agents, each in a separate network, under
@@ -305,10 +307,10 @@ func (w *weather) realLoss(t *testing.T) {
 		return events[slices.IndexFunc(events, func(e weatherEvent) bool { return strings.HasPrefix(e.what, what) })].at
 	}
 	held, let, pruned := at(began, "BRAKE"), at(ended, "BRAKE"), at(ended, "a1-1")
-	if span := let.Sub(held); span < weatherBrakeMax || span > weatherBrakeMax+weatherSlack {
+	if span := let.Sub(held); span < weatherBrakeMax-weatherCommit || span > weatherBrakeMax+weatherSlack {
 		t.Errorf("the brake held for %s instead of %s", span, weatherBrakeMax)
 	}
-	if span := pruned.Sub(let); span < weatherPrune || span > weatherPrune+weatherSlack {
+	if span := pruned.Sub(let); span < weatherPrune-weatherCommit || span > weatherPrune+weatherSlack {
 		t.Errorf("they were pruned %s after the brake ended instead of %s", span, weatherPrune)
 	}
 	if left := w.nodes(); len(left) != 2 || left[0].Status != muster.Healthy || left[1].Status != muster.Healthy {

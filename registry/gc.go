@@ -102,9 +102,12 @@ func (r *Registry) outlived(v View, now time.Time) (due []*muster.Instance) {
 
 // hasOutlived reports whether the retention of an instance has ended. It lasts while a node port of its services rests.
 func (r *Registry) hasOutlived(v View, i *muster.Instance, now time.Time) bool {
+	if i.Status != muster.Terminated || i.TerminatedAt == nil || now.Sub(*i.TerminatedAt) < r.opts.TerminatedTTL {
+		return false
+	}
+	// Its services ended no later than it did, even if the clock was ahead when they were removed.
 	rests := func(s *muster.Service) bool { return r.ports().Rests(s, now) }
-	return i.Status == muster.Terminated && i.TerminatedAt != nil && now.Sub(*i.TerminatedAt) >= r.opts.TerminatedTTL &&
-		!slices.ContainsFunc(v.ServicesOf(i.ID), rests)
+	return now.Sub(*i.TerminatedAt) >= r.opts.AddressRest || !slices.ContainsFunc(v.ServicesOf(i.ID), rests)
 }
 
 // buried returns the pruned nodes whose time to return has passed. A node is retained while an instance refers to it,

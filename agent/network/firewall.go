@@ -232,14 +232,17 @@ func ufwEnabled() bool {
 }
 
 // firewalld returns commands that can be repeated after an interruption. The policy accepts packets to instances, and
-// the zone those from them. The zone comes last, because with it the firewall is no longer reported.
+// the zone those from them. The bridge has a zone of its own, so that the policy opens no other network. It enters the
+// zone last, because then the firewall is no longer reported.
 func (n *Network) firewalld() Dropper {
-	create := "firewall-cmd --permanent --new-policy=" + n.Bridge() + "; " // fails if it exists
+	create := "firewall-cmd --permanent --new-zone=" + n.Bridge() + "; " + // both fail if they are repeated
+		"firewall-cmd --permanent --new-policy=to" + n.Bridge() + "; "
 	steps := []string{
-		"--permanent --policy=" + n.Bridge() + " --add-ingress-zone=ANY",
-		"--permanent --policy=" + n.Bridge() + " --add-egress-zone=trusted",
-		"--permanent --policy=" + n.Bridge() + " --set-target=ACCEPT",
-		"--permanent --zone=trusted --change-interface=" + n.Bridge(),
+		"--permanent --zone=" + n.Bridge() + " --set-target=ACCEPT",
+		"--permanent --policy=to" + n.Bridge() + " --add-ingress-zone=ANY",
+		"--permanent --policy=to" + n.Bridge() + " --add-egress-zone=" + n.Bridge(),
+		"--permanent --policy=to" + n.Bridge() + " --set-target=ACCEPT",
+		"--permanent --zone=" + n.Bridge() + " --change-interface=" + n.Bridge(),
 		"--reload",
 	}
 	return Dropper{Name: "firewalld", Fix: create + "firewall-cmd " + strings.Join(steps, " && firewall-cmd ")}

@@ -58,6 +58,16 @@ func (d *devFlags) chooseSettings(others []local.Server) error {
 	return nil
 }
 
+// devNetwork returns the network that `muster dev` chose for the cluster of an agent; zero: it is no such agent.
+func devNetwork(stateDir string) netip.Prefix {
+	var c devCluster
+	text, err := os.ReadFile(filepath.Join(filepath.Dir(stateDir), devClusterFile))
+	if err != nil || json.Unmarshal(text, &c) != nil {
+		return netip.Prefix{}
+	}
+	return c.InstanceNetwork
+}
+
 // isNew reports whether the data directory has no cluster yet.
 func (d *devFlags) isNew() bool {
 	_, err := os.Stat(filepath.Join(d.server.DataDir, "muster.db"))

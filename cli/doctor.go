@@ -84,6 +84,9 @@ func (a *app) doctor(command *cobra.Command, d doctorFlags) (err error) {
 	if d.stateDir, err = filepath.Abs(d.stateDir); err != nil {
 		return usageError("--state-dir cannot be found: %w", err)
 	}
+	if network := devNetwork(d.stateDir); network.IsValid() && !command.Flags().Changed("instance-network") {
+		d.network = network
+	}
 	c, err := a.doctorClient(command, &d)
 	if err != nil {
 		return err

@@ -276,8 +276,8 @@ func (s *Stream) explain(ctx context.Context, err error) error {
 	switch {
 	case isAPI && api.ErrorCode == errCodeOverlap:
 		other, _ := s.conn.JetStream().StreamNameBySubject(ctx, Prefix+".>")
-		return fmt.Errorf("another stream, %s, has the feed's subjects; remove them there, or set "+
-			"registration-stream to its name, which makes muster change its settings: %w", other, err)
+		return fmt.Errorf("another stream, %s, has the feed's subjects; remove them there, or, if it has no "+
+			"others, set registration-stream to its name, and muster changes its settings: %w", other, err)
 	case isAPI && api.ErrorCode == errCodeNoPeers:
 		return fmt.Errorf("the NATS cluster has too few servers with JetStream that are up for %d replicas; start more, or lower registration-replicas: %w", s.opts.Replicas, err)
 	case isAPI && api.ErrorCode == errCodeNoCluster:

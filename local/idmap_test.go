@@ -22,7 +22,7 @@ const nobody = 65534
 // how systemd 257 runs a unit with DynamicUser=. Only root can do that, and only root finds such a server.
 func TestServers_OfADynamicUser(t *testing.T) {
 	if os.Geteuid() != 0 {
-		return
+		t.Fatal("this test mounts file systems: run it as root")
 	}
 	for name, c := range map[string]struct {
 		mount func(t *testing.T, dir string) error // in the server's mount namespace

@@ -3,15 +3,16 @@
 # standard error which are left out and why. A test never skips itself: what
 # it needs is known here, so that a green run never hides one that did not run.
 #
-#   internal/build/packages.sh together|alone
+#   internal/build/packages.sh together|alone|skip
 #
 # `together` are those that can run beside others. `alone` are those that make
 # real instances: they measure limits and count what is left on the machine, and
-# run one at a time.
+# run one at a time. `skip` prints the single tests to leave out, for go test -skip.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
 needs_root=(archive registry/images agent/nspawn agent/nspawn/cgroup agent/network agent/image internal/testhost cmd/muster)
+tests_need_root=(TestManager_MakesRoom TestStore_CheckDisk TestServers_OfADynamicUser)
 needs_chromium=(server/console/browsertest)
 needs_node=(graph/transport/audit)
 needs_balancers=(cli/render/tooltest)
@@ -41,7 +42,14 @@ from_conda() { # package, program
 # in_lines prints the module's packages of these names, one a line.
 in_lines() { printf "$module/%s\n" "$@"; }
 
-which=${1:?say which: together or alone}
+which=${1:?say which: together, alone or skip}
+if [ "$which" = skip ]; then
+	[ "$(id -u)" -ne 0 ] || exit 0
+	printf 'test: left out: %s: it mounts file systems, which needs root\n' "${tests_need_root[@]}" >&2
+	IFS='|'
+	echo "^(${tests_need_root[*]})\$"
+	exit
+fi
 [ "$(id -u)" -eq 0 ] || leave_out "its instances and networks are real and need root" "${needs_root[@]}"
 command -v chromium >/dev/null || leave_out "it needs chromium" "${needs_chromium[@]}"
 for tool in nginx haproxy promtool; do

@@ -8,9 +8,10 @@ cd "$(dirname "$0")/../.."
 PATH=$PATH:/usr/sbin
 together=$(internal/build/packages.sh together)
 alone=$(internal/build/packages.sh alone)
+skip=$(internal/build/packages.sh skip)
 status=0
 # The time limit only ends a test that hangs. Beside other work, a package takes several times its usual time.
-go test -timeout=40m "$@" $together || status=$?
+go test -timeout=40m -skip="$skip" "$@" $together || status=$?
 if [ -n "$alone" ]; then
 	go test -timeout=40m -p=1 "$@" $alone || status=$?
 fi

@@ -88,6 +88,12 @@ func TestNginx_FollowsTheFeed(t *testing.T) {
 	})
 }
 
+// nginxTempPaths replaces directories that only root may create. Its argument is a directory.
+const nginxTempPaths = `
+client_body_temp_path %[1]s/t1; proxy_temp_path %[1]s/t2; fastcgi_temp_path %[1]s/t3;
+uwsgi_temp_path %[1]s/t4; scgi_temp_path %[1]s/t5;
+`
+
 // startNginx starts a load balancer for the upstream web.
 func (s *site) startNginx() (address string) {
 	s.t.Helper()
@@ -97,7 +103,7 @@ func (s *site) startNginx() (address string) {
 	}
 	text := fmt.Sprintf(`daemon off; worker_processes 1; error_log %[1]s/error.log; pid %[1]s/nginx.pid;
 events {}
-http { access_log off; include %[1]s/up*.conf; server { listen %[2]s; location / { proxy_pass http://web; } } }
+http { access_log off;`+nginxTempPaths+`include %[1]s/up*.conf; server { listen %[2]s; location / { proxy_pass http://web; } } }
 `, s.dir, address)
 	if err := os.WriteFile(filepath.Join(s.dir, "nginx.conf"), []byte(text), 0o644); err != nil {
 		s.t.Fatal(err)

@@ -36,6 +36,23 @@ func binary(t *testing.T) *program.Binary {
 	return b
 }
 
+// No flag is required today, so a wrapper marks one in the help.
+func TestCommandBreaks_FindsANewlyRequiredFlag(t *testing.T) {
+	wrapper := filepath.Join(t.TempDir(), "muster")
+	script := "#!/bin/sh\n" + built + ` "$@" | sed '/^ *--type /s/$/ (required)/'`
+	if err := os.WriteFile(wrapper, []byte(script), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	b, err := program.NewBinary(wrapper, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	broken, err := b.CommandBreaks(t.Context(), []program.Command{{Command: "muster instance launch"}})
+	if err != nil || len(broken) != 1 || broken[0].What != "flag --type of muster instance launch" {
+		t.Errorf("got %v, %v", broken, err)
+	}
+}
+
 // A release that had more than the binary has is one from whose offers something was removed.
 func TestCommandBreaks_FindsWhatWasRemoved(t *testing.T) {
 	flag := func(f program.Flag) program.Command {
@@ -56,7 +73,6 @@ func TestCommandBreaks_FindsWhatWasRemoved(t *testing.T) {
 		{"a variable", "flag --timeout of muster node list", flag(program.Flag{
 			Name: "timeout", Accepts: []string{"90s"}, Default: "30s", Variables: []string{"MUSTER_TIMEOUT", "MUSTER_PATIENCE"},
 		})},
-		{"being optional", "flag --type of muster instance launch", program.Command{Command: "muster instance launch"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			broken, err := binary(t).CommandBreaks(t.Context(), []program.Command{{Command: "muster"}, tc.promised})

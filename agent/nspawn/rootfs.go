@@ -6,8 +6,11 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster"
 )
 
 // rootfs is the path of the root directory of an image or a machine. Its methods resolve symbolic links as the machine
@@ -121,8 +124,28 @@ func (r rootfs) complete(launch record) error {
 	if err := r.setHostname(launch.Spec); err != nil { // a machine must start with a full disk too
 		fmt.Fprintln(os.Stderr, "the host name was not written to /etc:", err)
 	}
+	if err := r.checkMountPoints(launch.Spec.Volumes); err != nil {
+		return err
+	}
 	if len(launch.Command) == 1 && launch.Command[0] == "/"+idleName {
 		return r.installIdle()
+	}
+	return nil
+}
+
+// checkMountPoints refuses a named volume at or below a file, unless another mount hides that file.
+func (r rootfs) checkMountPoints(volumes []muster.VolumeMount) error {
+	for _, v := range volumes {
+		hides := func(o muster.VolumeMount) bool { return o.Path != v.Path && muster.Within(v.Path, o.Path) }
+		if v.Name == "" || slices.ContainsFunc(volumes, hides) {
+			continue
+		}
+		if f, err := r.locate(v.Path + "/"); err == nil {
+			_ = f.Close()
+		} else if errors.Is(err, unix.ENOTDIR) {
+			return fmt.Errorf("the volume %s cannot be mounted at %s: the image has a file on that path; "+
+				"choose a directory", v.Name, v.Path)
+		}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package nspawn
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -90,7 +91,7 @@ func (o order) start(leader process, group, aside cgroup.Group, stdio func() (*e
 		if err = o.fill(cmd); err != nil {
 			return err
 		}
-		return plain(cmd.Start(), o.Command[0])
+		return plain(cmd.Start(), cmd)
 	})
 	err = errors.Join(err, aside.Join(os.Getpid()))
 	if err == nil {
@@ -157,19 +158,19 @@ func (e *noProgram) Error() string {
 // Is makes the error match fs.ErrNotExist.
 func (e *noProgram) Is(target error) bool { return target == fs.ErrNotExist }
 
-// plain shortens an error of executing a program, and adds a hint to common ones.
-func plain(err error, program string) error {
+// plain shortens an error of executing a program, and adds a hint to common ones. The thread has to be in the machine.
+func plain(err error, cmd *exec.Cmd) error {
 	if failed, ok := errors.AsType[*os.PathError](err); ok {
 		hint := ""
 		switch {
 		case errors.Is(failed.Err, unix.ENOENT):
-			hint = " (or the interpreter or loader that it names)"
+			hint = cmp.Or(scriptHint(cmd), " (or the interpreter or loader that it names)")
 		case errors.Is(failed.Err, unix.EACCES):
 			hint = ": check that it is a file which this user may execute"
 		case errors.Is(failed.Err, unix.ENOEXEC):
-			hint = ": it is not a program for this machine, or a script without #!"
+			hint = cmp.Or(scriptHint(cmd), ": it is not a program for this machine, or a script without #!")
 		}
-		return fmt.Errorf("execute %.200q: %w%s", program, failed.Err, hint)
+		return fmt.Errorf("execute %.200q: %w%s", cmd.Args[0], failed.Err, hint)
 	}
 	return err
 }

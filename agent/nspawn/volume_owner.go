@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
@@ -78,8 +79,8 @@ func (r serviceRecord) grantVolumes(log io.Writer) {
 	}
 }
 
-// grant changes the owner of the volume and of the files that it was seeded with. The volume's directory comes last,
-// so the next start continues after a crash.
+// grant changes the owner of the volume, of the files that it was seeded with, and of the directories that lead to
+// other mounts. The volume's directory comes last, so the next start continues after a crash.
 func (g volumeGrant) grant(who account) error {
 	volume, err := g.Bind.openRoot()
 	if err != nil {
@@ -87,10 +88,11 @@ func (g volumeGrant) grant(who account) error {
 	}
 	defer volume.Close()
 	top, err := volume.Stat(".")
-	if err != nil || statOf(top).Uid == who.uid {
+	if err != nil {
 		return err
 	}
-	if owner := statOf(top).Uid; owner != 0 && g.Shared {
+	owner := statOf(top).Uid
+	if owner != 0 && owner != who.uid && g.Shared {
 		return fmt.Errorf("it belongs to user %d, and another service or instance uses it", owner)
 	}
 	s := volumeScan{grant: g, volume: volume, uid: who.uid}
@@ -100,19 +102,29 @@ func (g volumeGrant) grant(who account) error {
 	if s.source != nil {
 		defer s.source.Close()
 	}
+	if owner == who.uid {
+		return chownAll(volume, s.addedParents(), who)
+	}
 	if err := s.dir(".", 0); err != nil {
 		return err
 	}
-	for _, name := range s.seeded {
-		if err := volume.Lchown(name, int(who.uid), int(who.gid)); err != nil {
-			return err
-		}
+	if err := chownAll(volume, append(s.seeded, s.made...), who); err != nil {
+		return err
 	}
 	dir, err := openDir(volume, ".")
 	if err != nil {
 		return err
 	}
 	return errors.Join(dir.Chmod(top.Mode()|0o700), dir.Chown(int(who.uid), int(who.gid)), dir.Close())
+}
+
+func chownAll(volume *os.Root, names []string, who account) error {
+	for _, name := range names {
+		if err := volume.Lchown(name, int(who.uid), int(who.gid)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // volumeScan searches a volume for data of other users.
@@ -122,6 +134,26 @@ type volumeScan struct {
 	source *os.Root // the image's directory; nil: it has none
 	uid    uint32
 	seeded []string // unchanged copies from the image that belong to other users
+	made   []string // directories of other users that were created for mounts
+}
+
+// addedParents returns the directories that were created for mounts after the user got the volume. It searches only
+// root's directories above a mount, and leaves out those with data of another user.
+func (s *volumeScan) addedParents() []string {
+	var added []string
+	for _, mount := range s.grant.Mounts {
+		below, ok := strings.CutPrefix(mount, s.grant.Bind.At+"/")
+		if !ok {
+			continue
+		}
+		for name := path.Dir(below); name != "." && name != "/"; name = path.Dir(name) {
+			s.made = nil
+			if info, err := s.volume.Lstat(name); err == nil && statOf(info).Uid == 0 && s.entry(name, 0) == nil {
+				added = append(added, s.made...)
+			}
+		}
+	}
+	return added
 }
 
 // dir returns an error for the first entry below a directory that is data of another user.
@@ -159,10 +191,14 @@ func (s *volumeScan) entry(name string, depth int) error {
 	leadsToMount := slices.ContainsFunc(s.grant.Mounts, func(mount string) bool { return muster.Within(mount, at) })
 	switch owner := statOf(info).Uid; {
 	case owner == s.uid:
+	case at == driver.ArtifactsDir && owner == 0 && info.IsDir(): // artifacts stay root's
+		return nil
 	case s.isSeeded(name, info):
 		s.seeded = append(s.seeded, name)
 	case name == lostAndFound && info.IsDir():
-	case leadsToMount && (info.IsDir() || info.Size() == 0): // created by systemd-nspawn
+	case leadsToMount && info.IsDir(): // created by systemd-nspawn
+		s.made = append(s.made, name)
+	case leadsToMount && info.Size() == 0: // the mount point of a file
 	default:
 		return fmt.Errorf("%.200q belongs to user %d; to write there, run the service as that user or use chown",
 			at, owner)

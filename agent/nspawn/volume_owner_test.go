@@ -72,3 +72,39 @@ func TestVolumes_AreNotTakenFromARunningService(t *testing.T) {
 	}
 	remove(t, d)
 }
+
+func TestVolumes_DirectoriesAboveAMountBelongToTheUser(t *testing.T) {
+	for name, c := range map[string]struct{ volume, owners string }{
+		"a new volume":         {"", "70\n70\n"},
+		"a volume of the user": {"chown 70 .", "70\n70\n"},
+		"data of root":         {"chown 70 .; mkdir a; echo 1 >a/x", "0\n70\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := volumeHost(t, "", c.volume)
+			d := h.open()
+			spec := h.withData("a", "sleep 600")
+			spec.Volumes = append(spec.Volumes, muster.VolumeMount{Name: "logs", Path: "/data/a/b/logs"})
+			writeAs(t, d, run(t, d, spec).Spec.Machine, "70")
+			if got := h.shell(t, "volumes/data", "stat -c %u a a/b"); got != c.owners {
+				t.Errorf("the owners are %q, want %q", got, c.owners)
+			}
+			remove(t, d)
+		})
+	}
+}
+
+func TestVolumes_WithAnArtifactBelongToTheUser(t *testing.T) {
+	h := volumeHost(t, "", "")
+	d := h.open()
+	spec := h.withData("a", "sleep 600")
+	spec.Volumes[0].Path = "/opt"
+	m := run(t, d, spec).Spec.Machine
+	if _, err := install(t, d, m, []byte("#!/bin/sh\n")); err != nil {
+		t.Fatal(err)
+	}
+	writeAs(t, d, m, "70")
+	if got := h.shell(t, "volumes/data", "stat -c %u . muster muster/svc-1/tool"); got != "70\n0\n0\n" {
+		t.Errorf("the owners are %q, want the user for the volume and root for the artifact", got)
+	}
+	remove(t, d)
+}

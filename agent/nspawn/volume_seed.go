@@ -7,7 +7,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -33,10 +35,29 @@ func (d *Driver) seedVolumes(ctx context.Context, r record) error {
 		err = r.Binds[n].seed(ctx, rootfs(r.Root))
 		unlock()
 		if err != nil {
-			return fmt.Errorf("copy %s of the image to the volume %s: %w", v.Path, v.Name, err)
+			return fmt.Errorf("copy %s of the image to the volume %s: %w", v.Path, v.Name, seedError(err, v.Path))
 		}
 	}
 	return nil
+}
+
+// seedError names the file of an error by its path in the machine, where the volume is mounted at dir.
+func seedError(err error, dir string) error {
+	failed, ok := errors.AsType[*fs.PathError](err)
+	if !ok {
+		return err
+	}
+	cause := failed.Err
+	if errno, ok := errors.AsType[unix.Errno](cause); ok {
+		cause = errno
+	}
+	if errors.Is(cause, unix.ENOSPC) {
+		cause = fmt.Errorf("%w: free some space where the node stores the volume", cause)
+	}
+	if _, name, ok := strings.Cut(failed.Path, seedPartial+"/"); ok {
+		return fmt.Errorf("write %.200q: %w", path.Join(dir, name), cause)
+	}
+	return fmt.Errorf("%s: %w", failed.Op, cause)
 }
 
 // openRoot opens the directory of a volume.

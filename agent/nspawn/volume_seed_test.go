@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -76,6 +77,8 @@ func TestVolumes_SeedWithSizeLimits(t *testing.T) {
 	spec.DiskLimitMB = muster.MinDiskLimitMB
 	if _, err := d.Launch(t.Context(), spec); !errors.Is(err, unix.ENOSPC) {
 		t.Fatalf("launched with a volume that is too small: %v", err)
+	} else if !strings.Contains(err.Error(), `the volume data: write "/data/large": no space left on device: free`) {
+		t.Errorf("the error does not name the volume and the file: %v", err)
 	}
 	if left := h.shell(t, "volumes/data", "ls -A"); left != "lost+found\n" {
 		t.Errorf("the failed copy has left %q", left)
@@ -85,6 +88,20 @@ func TestVolumes_SeedWithSizeLimits(t *testing.T) {
 	}
 	if got := outputOf(t, d, spec); got != "1\n" {
 		t.Errorf("with enough room it has %q", got)
+	}
+	remove(t, d)
+}
+
+func TestVolumes_OverAFileAreRefused(t *testing.T) {
+	h := volumeHost(t, ": >data", "")
+	d := h.open()
+	spec := h.withData("a", "true")
+	if _, err := d.Launch(t.Context(), spec); err != nil {
+		t.Fatal(err)
+	}
+	m := await(t, d, spec.Machine, exited)
+	if !strings.Contains(m.Reason, "the volume data cannot be mounted at /data: the image has a file") {
+		t.Errorf("it ended as %+v", m)
 	}
 	remove(t, d)
 }

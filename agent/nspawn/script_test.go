@@ -1,0 +1,26 @@
+package nspawn_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/muster-cloud/muster/agent/driver"
+)
+
+func TestExec_NamesInvisibleCharactersOfAScript(t *testing.T) {
+	h := newHost(t)
+	d := h.open()
+	h.shell(t, "images/minimal/bin", `printf '#!/bin/sh\r\n' >crlf; printf '\357\273\277#!/bin/sh\n' >bom
+		printf '#!/no/sh\n\r\n' >other; chmod 755 crlf bom other`)
+	m := run(t, d, h.spec("a", "sleep 600")).Spec.Machine
+	for program, want := range map[string]string{
+		"crlf": "(CRLF)", "./crlf": "(CRLF)", "/bin/bom": "byte order mark", "other": "the interpreter",
+	} {
+		spec := driver.ExecSpec{Machine: m, Command: []string{program}, Dir: "/bin"}
+		exit, err := d.Exec(t.Context(), spec, driver.Streams{})
+		if err != nil || !strings.Contains(exit.Failure, want) {
+			t.Errorf("%s: %+v, %v, want %q", program, exit, err, want)
+		}
+	}
+	remove(t, d)
+}

@@ -280,7 +280,7 @@ func (a *caller) RegisterNode(ctx context.Context, input muster.RegisterNodeInpu
 		if err != nil {
 			return nil, err
 		}
-		a.n.c.pulses.hear(out.Node.UID)
+		a.n.c.pulses.hear(l, out.Node.UID)
 		a.n.c.book.name(a.n, out.Remove)
 		info := l.ServerInfo()
 		return &client.Registration{
@@ -295,7 +295,7 @@ func (a *caller) Heartbeat(ctx context.Context, input muster.HeartbeatInput) (*m
 	return overWire(ctx, a, "beat", func(ctx context.Context, l *life) (*muster.Beat, error) {
 		beat, err := l.Heartbeat(ctx, input)
 		if err == nil {
-			a.n.c.pulses.hear(input.UID)
+			a.n.c.pulses.hear(l, input.UID)
 		}
 		return beat, err
 	})
@@ -332,7 +332,7 @@ func (a *caller) ReportInstances(ctx context.Context, input muster.ReportInstanc
 	return overWire(ctx, a, "report", func(ctx context.Context, l *life) ([]string, error) {
 		remove, _, err := l.ReportInstances(ctx, copied[muster.ReportInstancesInput](sent))
 		if err == nil {
-			a.n.c.pulses.hear(input.UID)
+			a.n.c.pulses.hear(l, input.UID)
 			a.n.c.book.name(a.n, remove)
 		}
 		return remove, err

@@ -55,8 +55,14 @@ func (p *pulses) observed(uid muster.NodeUID) (total time.Duration) {
 
 func newPulses() *pulses { return &pulses{heard: map[muster.NodeUID][2]time.Time{}} }
 
-// hear notes that the registry has just heard of a node.
-func (p *pulses) hear(uid muster.NodeUID) {
+// hear notes that the registry has just heard of a node. A killed server hears nothing, although calls that waited for
+// its disk still return in the simulation.
+func (p *pulses) hear(l *life, uid muster.NodeUID) {
+	select {
+	case <-l.dead:
+		return
+	default:
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if now := time.Now(); !now.Equal(p.heard[uid][0]) {

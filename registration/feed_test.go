@@ -104,7 +104,7 @@ func TestFeed_RemovesStraysButSparesSome(t *testing.T) {
 		wait(t, f.Keeper)
 		stop()
 		f, r, _ := opened(t, registration.FeedOptions{Embedded: registration.EmbeddedOptions{Dir: dir}})
-		time.Sleep(30 * time.Second)
+		time.Sleep(33 * time.Second) // between two checks of the mirror, which would remove the stray at once
 		r.until(t, "nothing goes before anybody said what is desired", has(a, b, c))
 		if findings, err := f.Verify(t.Context(), true); err != nil || len(findings) != 0 {
 			t.Errorf("got %v, %v", findings, err)

@@ -52,6 +52,7 @@ func hostPackages() []string {
 	return []string{
 		"systemd-sysv", "systemd", "dbus", "systemd-container", "iproute2", "busybox-static", "coreutils", "bash", "dash",
 		"util-linux", "sed", "grep", "mawk", "nftables", "procps", "base-files", "libc-bin", "hostname",
+		"findutils",
 	}
 }
 

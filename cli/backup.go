@@ -74,7 +74,11 @@ func (a *app) createBackup(ctx context.Context, to string, images bool) error {
 	if err != nil {
 		return err
 	}
-	a.say("%s is complete: %s", to, size(bytes))
+	if len(m.UploadsLeftOut) > 0 {
+		a.say("warning: %s was written (%s), but lacks the uploads of %s", to, size(bytes), somePaths(m.UploadsLeftOut))
+	} else {
+		a.say("%s is complete: %s", to, size(bytes))
+	}
 	return a.write(m, func(w io.Writer) { printManifest(w, m) })
 }
 
@@ -207,4 +211,7 @@ func printManifest(w io.Writer, m *backup.Manifest) {
 		"nodes", fmt.Sprint(m.Nodes), "instances", fmt.Sprint(m.Instances),
 		"services", fmt.Sprint(m.Services), "images", images,
 	)
+	for _, service := range m.UploadsLeftOut {
+		_, _ = fmt.Fprintf(w, "The backup lacks the upload of %s: upload the same files again.\n", oneLine(service))
+	}
 }

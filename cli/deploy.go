@@ -252,6 +252,9 @@ func (d *deployFlags) input(a *app, f *pflag.FlagSet, name string, command []str
 		in.Command = command
 	}
 	d.program(&in)
+	if f.Changed("upload") && d.upload == "" {
+		return in, usageError("--upload is empty; give a directory, a tar file, an executable, or - for standard input")
+	}
 	if err := d.chooseUpload(file.Upload, &in); err != nil {
 		return in, err
 	}

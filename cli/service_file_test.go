@@ -180,6 +180,7 @@ func TestServiceFile_IsNotBlamedForAFlag(t *testing.T) {
 		"--restart never --restart-on-check": "--restart-on-check: it has no effect",
 		"--upload a --url http://b":          "--upload and --url both",
 		"--upload -":                         "--upload and --file cannot both",
+		"--upload=":                          "--upload is empty",
 		"web!":                               "NAME: ",
 	} {
 		file := leastService + "port: 80\nchecks: [{kind: tcp}]\nvolumes: [a:/a]\n"

@@ -72,7 +72,7 @@ func (s *Server) copyInto(ctx context.Context, b *snapshot, images bool) error {
 	if err := b.add(AdminKeyFile(s.options.DataDir)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	if err := s.addUploads(b, state.Services); err != nil {
+	if err := s.addUploads(ctx, b, state.Services); err != nil {
 		return err
 	}
 	return b.addImages(filepath.Join(s.options.DataDir, imagesDir), state, images)

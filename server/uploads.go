@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -89,22 +91,41 @@ func (s *Server) sweepUploads(ctx context.Context) {
 }
 
 // addUploads adds the uploads of services to a backup. Unlike images, they are always included: the server may have the
-// only copy.
-func (s *Server) addUploads(b *snapshot, services []*muster.Service) error {
-	added := map[string]bool{}
+// only copy. The manifest lists missing and damaged uploads.
+func (s *Server) addUploads(ctx context.Context, b *snapshot, services []*muster.Service) (err error) {
+	faults := map[string]string{}
 	for _, service := range services {
 		checksum := muster.UploadChecksum(service.DeployURL)
-		if checksum == "" || service.Gone() || added[checksum] {
+		if checksum == "" || service.Gone() {
 			continue
 		}
-		added[checksum] = true
-		err := b.add(filepath.Join(s.options.DataDir, uploadsDir, checksum))
-		if errors.Is(err, os.ErrNotExist) {
-			s.log.Warn("the upload of a service is missing and is not in the backup; upload the files again",
-				"service", service.ID, "sha256", checksum)
-		} else if err != nil {
-			return err
+		if _, seen := faults[checksum]; !seen {
+			if faults[checksum], err = s.addUpload(ctx, b, checksum); err != nil {
+				return err
+			}
+		}
+		if fault := faults[checksum]; fault != "" {
+			s.log.Warn("the upload of a service is not in the backup; upload the files again",
+				"service", service.ID, "sha256", checksum, "reason", fault)
+			b.manifest.UploadsLeftOut = append(b.manifest.UploadsLeftOut,
+				fmt.Sprintf("%s (%s, %s)", service.Name, service.ID, fault))
 		}
 	}
 	return nil
+}
+
+// addUpload adds an intact upload to a backup. For any other, it returns "missing" or "damaged".
+func (s *Server) addUpload(ctx context.Context, b *snapshot, checksum string) (fault string, err error) {
+	f, err := os.Open(filepath.Join(s.options.DataDir, uploadsDir, checksum))
+	if errors.Is(err, os.ErrNotExist) {
+		return "missing", nil
+	} else if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	sum := sha256.New()
+	if _, err := io.Copy(sum, &cancelable{ctx, f}); err != nil || fmt.Sprintf("%x", sum.Sum(nil)) != checksum {
+		return "damaged", ctx.Err()
+	}
+	return "", b.add(f.Name())
 }

@@ -93,3 +93,41 @@ func TestUploads_APausedOneIsOnTheDiskAndBlocksNoOther(t *testing.T) {
 		t.Errorf("the server has %v", files)
 	}
 }
+
+func TestUploads_ABackupNamesWhatItLacks(t *testing.T) {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	w := newTown(t)
+	w.must(node, strings.Replace(registration("a1", w.ids["own uid"]), "images:", `features: "uploads", images:`, 1))
+	c := w.client(w.keys[admin])
+	lacks := func(want string) {
+		t.Helper()
+		from, err := c.OpenBackup(t.Context(), false)
+		check(err)
+		defer from.Close()
+		m, err := server.VerifyBackup(t.Context(), from)
+		check(err)
+		if got := fmt.Sprint(m.UploadsLeftOut); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	u, err := c.Upload(t.Context(), "app", strings.NewReader("#!/bin/sh"), -1)
+	check(err)
+	in := muster.DeployServiceInput{Name: "app", Type: new(muster.Nano)}
+	in.DeployURL = u.URL
+	_, err = c.DeployService(t.Context(), in)
+	check(err)
+	files, _ := filepath.Glob(filepath.Dir(t.TempDir()) + "/*/uploads/" + u.SHA256)
+	path := strings.Join(files, "")
+	check(os.Remove(path))
+	lacks("missing")
+	check(os.WriteFile(path, []byte("#!/bin/xx"), 0o600))
+	lacks("damaged")
+	_, err = c.Upload(t.Context(), "app", strings.NewReader("#!/bin/sh"), -1)
+	check(err)
+	lacks("[]")
+}

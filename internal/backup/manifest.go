@@ -26,6 +26,8 @@ type Manifest struct {
 	Images []string `json:"images"`
 	// ImagesLeftOut lists the server's other images. They have to be imported again after a restore.
 	ImagesLeftOut []string `json:"imagesLeftOut"`
+	// UploadsLeftOut describes each service whose upload was missing or damaged on the server.
+	UploadsLeftOut []string `json:"uploadsLeftOut,omitempty"`
 	// Size is the uncompressed size of the content in bytes.
 	Size int64 `json:"size"`
 }

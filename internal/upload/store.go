@@ -1,8 +1,10 @@
 package upload
 
 import (
+	"archive/tar"
 	"bufio"
 	"bytes"
+	"compress/gzip"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -28,6 +30,8 @@ const (
 	Grace = time.Hour
 
 	partial = ".partial-" // prefix of unfinished files, which remain after a crash
+
+	makeRoom = "free space outside the data directory, or try again later; unused uploads are deleted after an hour"
 )
 
 // Options are the settings of a Store. Only Dir is required.
@@ -110,14 +114,41 @@ func checkFormat(source *bufio.Reader) error {
 		return muster.Errorf(muster.Invalid, "the upload is empty: send a tar file or an executable")
 	case err == nil && string(start[tarMagicAt:]) == tarMagic:
 		return nil
+	case bytes.HasPrefix(start, []byte("\xef\xbb\xbf#!")):
+		return muster.Errorf(muster.Invalid, "the script has a byte order mark before #!: save it without the mark")
+	case bytes.HasPrefix(start, []byte("#!")):
+		if line, _, _ := bytes.Cut(start, []byte("\n")); bytes.HasSuffix(line, []byte("\r")) {
+			return muster.Errorf(muster.Invalid, "the script's #! line ends with CRLF: save it with LF line endings")
+		}
+		return nil
+	case bytes.HasPrefix(start, []byte("\x1f\x8b")):
+		return checkGzip(source)
 	}
-	for _, magic := range []string{"\x7fELF", "#!", "\x1f\x8b", "\x28\xb5\x2f\xfd"} {
+	for _, magic := range []string{"\x7fELF", "\x28\xb5\x2f\xfd"} {
 		if bytes.HasPrefix(start, []byte(magic)) {
 			return nil
 		}
 	}
 	return muster.Errorf(muster.Invalid, "the upload is neither a tar file (plain, gzip or zstd) nor an executable "+
-		"(ELF, or a script that starts with #!): put the service's files into a directory, and upload that")
+		"(ELF, or a script that starts with #!): upload the directory that contains the file")
+}
+
+// checkGzip refuses a gzip file whose content does not start like a tar file.
+func checkGzip(source *bufio.Reader) error {
+	start, err := source.Peek(64 << 10)
+	whole := errors.Is(err, io.EOF)
+	if err != nil && !whole {
+		return err
+	}
+	content, err := gzip.NewReader(bytes.NewReader(start))
+	if err == nil {
+		_, err = tar.NewReader(content).Next()
+	}
+	if err == nil || !whole && errors.Is(err, io.ErrUnexpectedEOF) {
+		return nil
+	}
+	return muster.Errorf(muster.Invalid, "the gzip file holds no tar file, or an empty or damaged one: "+
+		"upload the uncompressed executable, or the directory with the files")
 }
 
 // admission is a writer that fails when an upload exceeds the limit or the free disk space.
@@ -145,7 +176,7 @@ func (s *Store) admit(size, unwritten int64) error {
 	}
 	if free := int64(disk.Bavail) * disk.Bsize; free-unwritten < s.o.Reserve {
 		return muster.Errorf(muster.Unavailable, "the server's disk has %d MiB free, and uploads must leave %d MiB "+
-			"for the database: free some space in %s, then upload again", free>>20, s.o.Reserve>>20, s.o.Dir)
+			"for the database; this one has at least %d bytes: %s", free>>20, s.o.Reserve>>20, size, makeRoom)
 	}
 	return nil
 }
@@ -170,8 +201,7 @@ func (s *Store) explain(err error) error {
 		return known
 	}
 	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
-		return muster.Errorf(muster.Unavailable,
-			"the server's disk is full: free some space in %s, then upload again: %w", s.o.Dir, err)
+		return muster.Errorf(muster.Unavailable, "the server's disk is full: %s: %w", makeRoom, err)
 	}
 	return muster.Errorf(muster.Unavailable, "the upload was not stored: %w; try again", err)
 }

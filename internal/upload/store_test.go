@@ -1,6 +1,10 @@
 package upload_test
 
 import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -75,4 +79,29 @@ func TestStore_SweepDeletesOnlyAfterTheGrace(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestStore_RefusalsNameTheCause(t *testing.T) {
+	var text, archive bytes.Buffer
+	z := gzip.NewWriter(&text)
+	_, _ = io.Copy(z, script(600))
+	must(t, z.Close())
+	z.Reset(&archive)
+	must(t, tar.NewWriter(z).WriteHeader(&tar.Header{Name: "a"}))
+	must(t, z.Close())
+	s, err := upload.Open(upload.Options{Dir: t.TempDir()})
+	must(t, err)
+	for body, want := range map[string]string{
+		"\ufeff#!/bin/sh\n": "byte order mark", "#!/bin/sh\r\n": "CRLF", "<html>": "upload the directory",
+		text.String(): "no tar file", archive.String(): "<nil>", "#!/bin/sh\n\r\n": "<nil>",
+	} {
+		if _, _, err := s.Put(strings.NewReader(body), -1, nil); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got %v, want %s", body, err, want)
+		}
+	}
+	s, err = upload.Open(upload.Options{Dir: t.TempDir(), Reserve: 1 << 62})
+	must(t, err)
+	if _, _, err := s.Put(script(77), 77, nil); !strings.Contains(fmt.Sprint(err), "77 bytes") {
+		t.Errorf("on a full disk: %v", err)
+	}
 }

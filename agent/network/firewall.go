@@ -232,7 +232,7 @@ func ufwEnabled() bool {
 }
 
 // firewalld returns commands that can be repeated after an interruption. The policy accepts packets to instances, and
-// the zone those from them. The bridge has a zone of its own, so that the policy opens no other network. It enters the
+// the zone those from them. The bridge has a separate zone, so that the policy opens no other network. It enters the
 // zone last, because then the firewall is no longer reported.
 func (n *Network) firewalld() Dropper {
 	create := "firewall-cmd --permanent --new-zone=" + n.Bridge() + "; " + // both fail if they are repeated

@@ -63,8 +63,8 @@ func TestVolumes_AreSeeded(t *testing.T) {
 	}
 }
 
-// TestVolumes_SeedWithSizeLimits has a volume that is a small file system, in a machine whose disk has a limit too.
-func TestVolumes_SeedWithSizeLimits(t *testing.T) {
+// TestDisk_WithASeededVolume has a volume that is a small file system, in a machine whose disk has a limit too.
+func TestDisk_WithASeededVolume(t *testing.T) {
 	h := volumeHost(t, "mkdir data; cp bin/busybox data/large; echo 1 >data/a", "true")
 	d := h.open()
 	dir := filepath.Join(h.state, "volumes", "data")

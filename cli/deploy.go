@@ -2,6 +2,8 @@ package cli
 
 import (
 	"crypto/rand"
+	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -292,6 +294,7 @@ func (d *deployFlags) program(in *muster.DeployServiceInput) {
 
 // chooseUpload sets d.upload to the path to upload, if any. inFile is the path in the file, which is relative to it.
 func (d *deployFlags) chooseUpload(inFile string, in *muster.DeployServiceInput) error {
+	fromFile := d.upload == ""
 	switch {
 	case d.upload != "" && d.url != "":
 		return usageError("--upload and --url both name the service's files; remove one")
@@ -306,6 +309,10 @@ func (d *deployFlags) chooseUpload(inFile string, in *muster.DeployServiceInput)
 		d.upload = inFile
 	default:
 		d.upload = filepath.Dir(d.file) + "/" + inFile // not cleaned: ./- is a file
+	}
+	if _, err := os.Stat(d.upload); err != nil && fromFile {
+		const advice = "name a file or directory, relative to this file"
+		return usageError("%w", d.origin.file.Errorf("upload", "%v; %s", errors.Unwrap(err), advice))
 	}
 	in.DeployURL = pendingUpload(in.SHA256)
 	return nil

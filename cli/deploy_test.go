@@ -203,6 +203,7 @@ func TestDeploy_RefusesWhatCannotBe(t *testing.T) {
 		"an empty file":                {"-f|-", "", "--file - is empty; write for example name: web"},
 		"an unknown key":               {"-f|-", "name: web\nprot: 80\n", `--file -: line 2: unknown key "prot"; did you mean port?`},
 		"an unknown key of a check":    {"-f|-", "checks:\n- {name: web, intrval: 5s}\n", `line 2: checks[0]: unknown key "intrval"`},
+		"a missing upload":             {"-f|-", "upload: hunter2\n", "line 1: upload: no such file or directory; name"},
 		"a key twice":                  {"-f|-", "name: web\nname: x\n", `line 2: name: the key is already defined`},
 		"a number that is none":        {"-f|-", "port: eighty\n", "line 1: port: use a whole number such as 8080"},
 		"a time that is none":          {"-f|-", "stableFor: soon\n", `line 1: stableFor: use a time such as 30s`},

@@ -114,7 +114,7 @@ func TestRun_LaunchesAndCleansUp(t *testing.T) {
 
 func TestRun_ReplacesWhatEnds(t *testing.T) {
 	at := serve(t, "10.0.0.0/8")
-	const wanted = 30
+	const wanted, parallel = 30, 4 // so many launches can be without an answer at the end
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var launched atomic.Int64
@@ -127,11 +127,12 @@ func TestRun_ReplacesWhatEnds(t *testing.T) {
 		})
 		_ = err // it ends with ctx
 	}()
-	r, err := sim.Run(ctx, sim.Options{Server: at, Nodes: 2, Instances: 5, Churn: 100, Lifetime: time.Second})
+	o := sim.Options{Server: at, Nodes: 2, Instances: 5, Churn: 100, Lifetime: time.Second, Parallel: parallel}
+	r, err := sim.Run(ctx, o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if launched.Load() < wanted || r.Terminations == 0 || r.Launches.Count < wanted-1 {
+	if launched.Load() < wanted || r.Terminations == 0 || r.Launches.Count < wanted-parallel {
 		t.Errorf("%d launched: %+v", launched.Load(), r)
 	}
 }

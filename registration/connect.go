@@ -214,9 +214,13 @@ func (c *Conn) changed(err error) {
 	if err == nil {
 		c.doubted = false
 	}
+	refused := isRefusal(c.why)
 	c.mu.Unlock()
-	if err != nil {
-		c.lost(err, func(*wait) bool { return true })
+	if cause := err; cause != nil {
+		if refused {
+			cause = c.absent()
+		}
+		c.lost(cause, func(*wait) bool { return true })
 	}
 	if c.opts.OnChange != nil {
 		c.opts.OnChange(err)

@@ -163,10 +163,8 @@ func (s *Server) execAgent() http.Handler {
 		if err != nil {
 			return
 		}
-		select {
-		case session.came <- execAgent{agent, p}: // the channel has room for the first agent
-		default:
-			farewell(agent, muster.Errorf(muster.Conflict, "another agent has already joined the session"))
+		if err := s.execs.handOver(r.PathValue("session"), execAgent{agent, p}); err != nil {
+			farewell(agent, err)
 			_ = agent.Close()
 		}
 	})
@@ -223,6 +221,23 @@ func (e *execs) find(id string, p muster.Principal) *execSession {
 		return nil
 	}
 	return s
+}
+
+// handOver passes an agent's connection to its session, which then closes it. The session may have ended during the
+// upgrade.
+func (e *execs) handOver(id string, agent execAgent) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	s := e.sessions[id]
+	if s == nil {
+		return muster.Errorf(muster.NotFound, "the session has ended")
+	}
+	select {
+	case s.came <- agent: // the channel has room for the first agent
+		return nil
+	default:
+		return muster.Errorf(muster.Conflict, "another agent has already joined the session")
+	}
 }
 
 func (e *execs) end(id string) {

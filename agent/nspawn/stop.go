@@ -32,12 +32,22 @@ func (d *Driver) Stop(ctx context.Context, name string, grace time.Duration) (dr
 	if err != nil || status.State == driver.Exited {
 		return status, err
 	}
-	if err := d.stop(ctx, m, grace); err != nil {
-		return driver.Status{}, err
+	deadline := time.Now().Add(grace)
+	for range stopRounds {
+		if err := d.stop(ctx, m, grace); err != nil {
+			return driver.Status{}, err
+		}
+		if status, _, err = observe(m); err != nil || status.State == driver.Exited {
+			break
+		}
+		grace = time.Until(deadline)
 	}
-	status, _, err = observe(m)
 	return status, err
 }
+
+// stopRounds limits the attempts of one Stop. An attempt ends early when the supervisor is killed: that frees the lock
+// like the machine's end, and the machine gets a new supervisor.
+const stopRounds = 3
 
 func (d *Driver) stop(ctx context.Context, m machine, grace time.Duration) error {
 	r, _, err := d.recordOrName(ctx, m)

@@ -16,6 +16,10 @@ import (
 // prefix begins the name of every host. The PID of its test process follows.
 const prefix = "muster-host-"
 
+// freshPrefix begins the cgroups of internal/build/fresh. Hosts below them are named after PIDs of another namespace,
+// which would look dead here.
+const freshPrefix = "muster-fresh-"
+
 // groups returns the cgroups of a host and their descendants, parents first.
 func groups(name string) []string {
 	var dirs []string
@@ -88,6 +92,9 @@ func sweepDead() {
 func groupsOfHosts() []string {
 	var dirs []string
 	_ = filepath.WalkDir("/sys/fs/cgroup", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && strings.HasPrefix(entry.Name(), freshPrefix) {
+			return filepath.SkipDir
+		}
 		if err == nil && entry.IsDir() && strings.HasPrefix(entry.Name(), prefix) {
 			dirs = append(dirs, path)
 			return filepath.SkipDir

@@ -96,9 +96,9 @@ func (h *Host) start() error {
 	}
 	defer console.Close()
 	args := []string{
-		h.name, "systemd-nspawn", "--quiet", "--directory=" + h.root(), "--machine=" + h.name, "--volatile=overlay",
-		"--register=no", "--keep-unit", "--private-network", "--console=pipe", "--notify-ready=yes",
-		"--bind=" + filepath.Join(h.Dir, "var-tmp") + ":/var/tmp",
+		inGroup, h.name, "systemd-nspawn", "--quiet", "--directory=" + h.root(), "--machine=" + h.name,
+		"--volatile=overlay", "--register=no", "--keep-unit", "--private-network", "--console=pipe",
+		"--notify-ready=yes", "--bind=" + filepath.Join(h.Dir, "var-tmp") + ":/var/tmp",
 	}
 	for inside, here := range h.o.Binds {
 		args = append(args, "--bind-ro="+here+":"+inside)
@@ -108,7 +108,7 @@ func (h *Host) start() error {
 	} else {
 		args = append(args, "/init.sh")
 	}
-	h.nspawn = exec.Command(inGroup, args...)
+	h.nspawn = exec.Command("bash", args...)
 	h.nspawn.Env = append(os.Environ(), "NOTIFY_SOCKET="+filepath.Join(h.Dir, "notify"))
 	h.nspawn.Stdout, h.nspawn.Stderr = console, console
 	return h.nspawn.Start()

@@ -13,7 +13,8 @@ import (
 //go:embed scripts
 var scripts embed.FS
 
-// script writes an embedded script to a directory and returns its path.
+// script writes an embedded script to a directory and returns its path. Pass the path to bash instead of executing it:
+// a child that another goroutine forks meanwhile holds the file open for writing, and exec then fails with ETXTBSY.
 func script(dir, name string) (string, error) {
 	text, err := scripts.ReadFile("scripts/" + name)
 	if err != nil {
@@ -40,7 +41,7 @@ func buildWith(ctx context.Context, name string, args []string) error {
 	if err != nil {
 		return err
 	}
-	out, err := exec.CommandContext(ctx, path, args...).CombinedOutput()
+	out, err := exec.CommandContext(ctx, "bash", append([]string{path}, args...)...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("make a Debian root: %w: %s", err, out)
 	}

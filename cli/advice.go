@@ -16,6 +16,7 @@ var listAdvice = regexp.MustCompile(`see the list of (node|instance|service|imag
 func inCommandTerms(text string) string {
 	text = strings.NewReplacer(
 		"\n", "; ", "queueTimeout: it", "--queue-timeout", "queue: true", "--queue",
+		"expiresAt: ", "--expires: ",
 		"see the list of registrations", "see muster registration query",
 	).Replace(text)
 	return listAdvice.ReplaceAllString(text, "see muster $1 list")

@@ -163,6 +163,9 @@ func (f *agentFlags) examine(ctx context.Context, log *slog.Logger) (err error) 
 	if f.cpus < 0 || f.memory < 0 {
 		return usageError("--cpus and --memory cannot be negative; leave them out for what this machine has")
 	}
+	if _, known := oneWord(f.role, muster.NodeRoles()); f.role != "" && !known {
+		return usageError("--role %s is not a role; use %s", quote(f.role), listed(lowered(muster.NodeRoles()), "or"))
+	}
 	if f.hostPaths, err = cleanHostPaths(f.hostPaths); err != nil {
 		return err
 	}

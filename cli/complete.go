@@ -153,7 +153,7 @@ func (a *app) contextNames(context.Context, *cobra.Command, string) ([]cobra.Com
 	}
 	var out []cobra.Completion
 	for _, c := range s.Contexts {
-		out = append(out, cobra.CompletionWithDesc(c.Name, c.Server))
+		out = append(out, cobra.CompletionWithDesc(c.Name, redacted(c.Server)))
 	}
 	return out, cobra.ShellCompDirectiveNoFileComp
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -49,7 +50,7 @@ func (a *app) completionCommand() *cobra.Command {
 		Use: "completion SHELL", Short: "Print a shell script that completes commands and ids", Long: completionLong,
 		Args: exactly(1, "bash, zsh or fish"),
 		RunE: func(c *cobra.Command, args []string) error {
-			f, ok := write[args[0]]
+			f, ok := write[strings.ToLower(args[0])]
 			if !ok {
 				return usageError("the shell %s is not supported; use %s", quote(args[0]), listed(shells(), "or"))
 			}

@@ -55,8 +55,15 @@ func (a *app) load() (*config, error) {
 	case err != nil:
 		return nil, err
 	}
-	s := new(config)
-	file, err := yamlfile.Decode(path, text, s, yamlfile.Options{
+	return parseConfig(path, text)
+}
+
+func parseConfig(path string, text []byte) (*config, error) {
+	var s struct {
+		config
+		Kubectl string `json:"current-context"` // must not be ignored as an unknown key
+	}
+	file, err := yamlfile.Decode(path, text, &s, yamlfile.Options{
 		Aliases:       true,
 		IgnoreUnknown: true, // a later version may have written the file
 		Fields: map[string]yamlfile.Field{
@@ -70,13 +77,21 @@ func (a *app) load() (*config, error) {
 	if err != nil && !errors.Is(err, yamlfile.ErrEmpty) {
 		return nil, usageError("%w (config.yaml cannot be parsed: correct it, or delete it and log in again)", err)
 	}
+	if s.Kubectl != "" && s.Current == "" {
+		return nil, usageError("%w", file.Errorf("current-context", "unknown key; did you mean current?"))
+	}
 	for i, c := range s.Contexts {
-		if c.Server == "" { // the client would send the key to the default server
-			return nil, usageError("%w", file.Errorf(fmt.Sprintf("contexts[%d].server", i),
+		key := fmt.Sprintf("contexts[%d].server", i)
+		switch {
+		case c.Server == "": // the client would send the key to the default server
+			return nil, usageError("%w", file.Errorf(key,
 				"it is missing; write for example server: https://ops.example:9000"))
+		case len(strings.Fields(c.Server)) > 1:
+			return nil, usageError("%w", file.Errorf(key,
+				"the address has a blank, or continues on the next line; start that line with its key, such as key:"))
 		}
 	}
-	return s, nil
+	return &s.config, nil
 }
 
 // save replaces the file.

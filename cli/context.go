@@ -27,7 +27,13 @@ type contextView struct {
 }
 
 func shownContext(c *configContext, current string) contextView {
-	return contextView{Name: c.Name, Server: c.Server, Current: c.Name == current, LoggedIn: c.Key != "", OwnCA: c.CA != ""}
+	return contextView{
+		Name:     c.Name,
+		Server:   redacted(c.Server),
+		Current:  c.Name == current,
+		LoggedIn: c.Key != "",
+		OwnCA:    c.CA != "",
+	}
 }
 
 func (a *app) contextListCommand() *cobra.Command {

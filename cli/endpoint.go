@@ -173,14 +173,7 @@ func (a *app) findKey(t *endpoint, context *configContext) error {
 		return t.useKey(text, keyVariable)
 	}
 	if a.keyFile != "" {
-		text, err := keyfile.ReadText(a.keyFile)
-		if errors.Is(err, fs.ErrNotExist) {
-			return usageError("there is no key file %s; see --key-file", a.keyFile)
-		}
-		if err != nil {
-			return err
-		}
-		return t.useKey(string(text), a.keyFile)
+		return t.useKeyFile(a.keyFile)
 	}
 	if context != nil && context.Key != "" {
 		t.keep = func(text string) error {
@@ -192,6 +185,20 @@ func (a *app) findKey(t *endpoint, context *configContext) error {
 		return nil
 	}
 	return t.useAdminKey(t.local.KeyFile)
+}
+
+// useKeyFile uses the key in the file of --key-file.
+func (t *endpoint) useKeyFile(path string) error {
+	text, err := keyfile.ReadText(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && muster.Redacted(path) != path:
+		return usageError("--key-file takes the name of a file, but got a key; pass the key in %s", keyVariable)
+	case errors.Is(err, fs.ErrNotExist):
+		return usageError("there is no key file %s; see --key-file", path)
+	case err != nil:
+		return err
+	}
+	return t.useKey(string(text), path)
 }
 
 // useAdminKey uses the ADMIN key that a local server created at its first start.
@@ -256,7 +263,8 @@ func (a *app) warnOfPlainText(t *endpoint) {
 	if ip, err := netip.ParseAddr(u.Hostname()); u.Hostname() == "localhost" || err == nil && ip.Unmap().IsLoopback() {
 		return
 	}
-	a.say("WARNING: %s is not encrypted: anyone on the network path can read the access key; use https", t.url)
+	a.say("WARNING: %s is not encrypted: anyone on the network path can read the access key; use https",
+		redacted(t.url))
 }
 
 // options returns client options for the endpoint. With a cluster's own authority, the server is verified at any

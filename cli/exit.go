@@ -96,7 +96,7 @@ func exitCode(err error) int {
 // describe returns the printed form of err: one line, and for NO_CAPACITY one more line for each node.
 func describe(err error) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "muster: %s\n", oneLine(inCommandTerms(err.Error())))
+	fmt.Fprintf(&b, "muster: %s\n", oneLine(redacted(inCommandTerms(err.Error()))))
 	e, ok := errors.AsType[*muster.Error](err)
 	if !ok || e.Code != muster.NoCapacity {
 		return b.String()

@@ -22,7 +22,9 @@ func acceptSpellings(root *cobra.Command) {
 				f.Value = newDurationValue(f)
 			case f.Value.Type() == "bool":
 				f.Value = &switchValue{f.Value}
-			case f.Name == "launcher", f.Name == "log-format":
+			case f.Value.Type() == "int", f.Value.Type() == "int64":
+				f.Value = &integerValue{f.Value}
+			case f.Name == "launcher", f.Name == "log-format", f.Name == "registration-publish":
 				f.Value = &lowerCaseValue{f.Value}
 			}
 		})
@@ -83,6 +85,17 @@ func (v *switchValue) Set(text string) error {
 	return v.Value.Set(strconv.FormatBool(on))
 }
 
+// integerValue wraps pflag's integers, which take 010 for 8.
+type integerValue struct{ pflag.Value }
+
+func (v *integerValue) Set(text string) error {
+	n, err := readInteger(text)
+	if err != nil {
+		return err
+	}
+	return v.Value.Set(strconv.Itoa(n))
+}
+
 // lowerCaseValue wraps a string whose valid values are lower-case words.
 type lowerCaseValue struct{ pflag.Value }
 
@@ -111,10 +124,11 @@ func (v *sizeValue[N]) String() string {
 }
 
 func (v *sizeValue[N]) Set(text string) error {
-	n, err := strconv.ParseInt(text, 0, 64) // every form of an integer flag, such as -1 and 0x400
-	if err != nil {
-		n, err = units.Size(text, v.unit)
+	if n, err := readInteger(text); err == nil { // every form of an integer flag, such as -1 and 0x400
+		*v.to = N(n)
+		return nil
 	}
+	n, err := units.Size(text, v.unit)
 	if err == nil {
 		*v.to = N(n)
 	}

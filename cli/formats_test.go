@@ -19,6 +19,7 @@ func TestFlags_AcceptTheSameSpellings(t *testing.T) {
 	spellings := map[string]map[string]string{
 		"duration": {"30": "30s", "1d12h": "36h0m0s", "1M": "720h0m0s", "1m": "1m0s"},
 		"SIZE":     {"1.5GiB": "1536MiB", "3g": "3GiB"},
+		"int":      {"010": "10", "0x10": "16"},
 		"bool":     {"Yes": "true", "off": "false"},
 	}
 	for c := range cli.Commands() {
@@ -37,8 +38,8 @@ func TestFlags_AcceptTheSameSpellings(t *testing.T) {
 			continue
 		}
 		for name, want := range map[string]string{"memory": "1000MiB", "artifact-keep": "1000B"} {
-			if v := c.Flag(name).Value; v.Set("1000") != nil || v.String() != want {
-				t.Errorf("--%s 1000 is %s", name, v)
+			if v := c.Flag(name).Value; v.Set("01000") != nil || v.String() != want {
+				t.Errorf("--%s 01000 is %s", name, v)
 			}
 		}
 	}
@@ -110,6 +111,7 @@ func TestContexts_AMistakeSelectsNoOtherServer(t *testing.T) {
 	contexts := fmt.Sprintf("\ncontexts:\n- {name: prod, server: %q, key: %s}\n", there.url, someKey)
 	for text, want := range map[string]string{
 		"curent: prod" + contexts:                     `line 1: unknown key "curent"; did you mean current?`,
+		"current-context: prod" + contexts:            "line 1: current-context: unknown key; did you mean current?",
 		"current: prdo" + contexts:                    "there is no context",
 		"current: prod" + contexts + "- name: test\n": "line 4: contexts[1].server: it is missing",
 	} {
@@ -121,5 +123,34 @@ func TestContexts_AMistakeSelectsNoOtherServer(t *testing.T) {
 	d.write(".config/muster/config.yaml", "ofALaterVersion: 1\ncurrent: prod"+contexts, 0o600)
 	if _, _, said := d.run("", nil, "whoami"); there.seen() != someKey {
 		t.Errorf("with an unknown key: %s", said)
+	}
+}
+
+func TestSecrets_InTheWrongPlaceAreNotRepeated(t *testing.T) {
+	const context = "current: prod\ncontexts:\n- name: prod\n  server: "
+	withPassword := context + strings.Replace(newWitness(t).url, "://", "://ops:hunter2@", 1) + "\n"
+	for name, c := range map[string]struct{ file, line, want string }{
+		"a key below the server": {context + "http://127.0.0.1:1\n    " + someKey, "whoami", "line 4: contexts[0].server"},
+		"a key as a file's name": {"", "whoami --key-file " + someKey, "pass the key in MUSTER_KEY"},
+		"a key as the server":    {"", "whoami --server " + someKey, "[secret]"},
+		"a key as a number":      {"", "audit --limit " + someKey, "[secret]"},
+		"a password in a list":   {withPassword, "context list", "ops:xxxxx@"},
+		"a password in an error": {"", "whoami --timeout 1s --server http://ops:hunter2@127.0.0.1:1", "ops:xxxxx@"},
+	} {
+		d := newDesk(t)
+		d.write(".config/muster/config.yaml", c.file, 0o600)
+		_, out, said := d.run("", nil, strings.Fields(c.line)...)
+		all := out + said
+		if !strings.Contains(all, c.want) || strings.Contains(all, "hunter2") || strings.Contains(all, someKey[:30]) {
+			t.Errorf("%s: got %q, want %q and no secret", name, all, c.want)
+		}
+	}
+}
+
+func TestAgent_RefusesAnUnknownRoleBeforeItJoins(t *testing.T) {
+	d, server := newDesk(t), newWitness(t)
+	code, _, said := d.run("", nil, "agent", "--role", "disk", "--state-dir", d.path("state"), "--server", server.url)
+	if code != 2 || !strings.Contains(said, "compute, service or storage") {
+		t.Errorf("exit code %d: %s", code, said)
 	}
 }

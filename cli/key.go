@@ -235,11 +235,11 @@ func (a *app) whoamiCommand() *cobra.Command {
 
 func (a *app) printWhoami(w io.Writer, k *client.AccessKey) {
 	if k == nil {
-		_, _ = fmt.Fprintf(w, "%s requires no access key\n", a.endpoint.url)
+		_, _ = fmt.Fprintf(w, "%s requires no access key\n", redacted(a.endpoint.url))
 		return
 	}
 	fields(
-		w, a.painter(), "server", a.endpoint.url, "key", string(k.ID), "name", k.Name,
+		w, a.painter(), "server", redacted(a.endpoint.url), "key", string(k.ID), "name", k.Name,
 		"role", string(k.Role), "for", scopeText(k.Scope), "expires", moment(k.ExpiresAt), "from", a.endpoint.from,
 	)
 }

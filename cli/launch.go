@@ -55,7 +55,7 @@ func (a *app) launchCommand() *cobra.Command {
 			}
 			instance, err := api.LaunchInstance(c.Context(), input)
 			if err != nil {
-				return l.explain(err)
+				return l.origin.explain(err)
 			}
 			return a.finish(c.Context(), api, instance, l.wait.goal(running))
 		},
@@ -105,13 +105,5 @@ func (l *launchFlags) input(a *app, f *pflag.FlagSet, command []string) (in must
 		in.QueueTimeout = nil
 	}
 	in.RequestID = cmp.Or(l.requestID, in.RequestID, rand.Text())
-	return in, l.explain(in.Validate())
-}
-
-// explain adds the line in the file, if there is one, to a validation error.
-func (l *launchFlags) explain(err error) error {
-	if l.file == "" {
-		return err
-	}
-	return l.origin.explain(err)
+	return in, l.origin.explain(in.Validate())
 }

@@ -93,7 +93,7 @@ func addNode(t *table, n *client.Node, note string) {
 	)
 }
 
-// nodeStatus returns the status, with a mark for cordoned and drained nodes.
+// nodeStatus returns the status, with a mark for cordoned, drained and storage nodes.
 func nodeStatus(n *client.Node) string {
 	switch {
 	case n.Drain != nil && n.Drain.Done != nil:
@@ -102,6 +102,8 @@ func nodeStatus(n *client.Node) string {
 		return string(n.Status) + " (draining)"
 	case !n.Schedulable:
 		return string(n.Status) + " (cordoned)"
+	case n.Role == muster.Storage:
+		return string(n.Status) + " (storage)"
 	}
 	return string(n.Status)
 }

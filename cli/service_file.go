@@ -138,6 +138,7 @@ func inputFileRules() map[string]yamlfile.Field {
 		"checks.failAfter": {NonZero: true},
 		"checks.passAfter": {NonZero: true},
 
+		"restart":          {Example: "always", Parse: parsedBy(readFileRestart)},
 		"restart.when":     yamlfile.Enum(muster.RestartAlways, muster.RestartOnFailure, muster.RestartNever),
 		"restart.backoff":  {Example: "1s", NonZero: true},
 		"restart.longest":  {Example: "1m", NonZero: true},
@@ -171,6 +172,15 @@ func readFilePublished(text string) (muster.Published, error) {
 		return p, errors.New("use a port of the node such as 30080 or 30053/udp, or any for a free one")
 	}
 	return p, nil
+}
+
+// readFileRestart parses the short form of a policy: the word of --restart, or Compose's no.
+func readFileRestart(text string) (p muster.RestartPolicy, err error) {
+	if strings.EqualFold(text, "no") {
+		text = string(muster.RestartNever)
+	}
+	p.When, err = units.Enum(text, muster.RestartAlways, muster.RestartOnFailure, muster.RestartNever)
+	return p, err
 }
 
 func readFileTTL(text string) (time.Duration, error) {

@@ -67,6 +67,8 @@ func TestNewInstance_RefusesBadLimits(t *testing.T) {
 		"--memory 0":  "use a size from 32MiB",
 		"--memory 3":  "a number alone means MiB",
 		"--disk much": "use a size such as",
+
+		"--type nano --disk 10M": "--disk: 10 is not between",
 	} {
 		for _, command := range []string{"instance launch ", "service deploy web "} {
 			if _, said := sent(t, nil, "", strings.Fields(command+flags+" -- x")...); !strings.Contains(said, want) {
@@ -126,6 +128,7 @@ func TestServiceFile_ErrorsHaveLineAndKeyButNoValue(t *testing.T) {
 		"restart: {when: hunter}":                          "restart.when",
 		"restart: {when: null}":                            "restart.when",
 		"restart: {onCheck: true}":                         "restart.onCheck",
+		"restart: hunter":                                  "restart",
 		"restart:":                                         "restart",
 		"drainFor:":                                        "drainFor",
 		"cpus: 0":                                          "cpus",
@@ -164,7 +167,6 @@ func TestServiceFile_ErrorsHaveLineAndKeyButNoValue(t *testing.T) {
 	} {
 		text = leastService + text + "\n"
 		_, said := sent(t, nil, text, "service", "deploy", "-f", "-")
-		t.Log(said) // TMP
 		want := fmt.Sprintf("muster: --file -: line %d: %s: ", strings.Count(text, "\n"), key)
 		if !strings.HasPrefix(said, want) || strings.Contains(said, "hunter") || strings.Contains(said, "888") {
 			t.Errorf("%q: got %q, want %q and no value", text, said, want)
@@ -187,6 +189,15 @@ func TestServiceFile_IsNotBlamedForAFlag(t *testing.T) {
 		_, said := sent(t, nil, file, strings.Fields("service deploy -f - "+flags)...)
 		if !strings.HasPrefix(said, "muster: "+want) {
 			t.Errorf("%s: got %q, want %q", flags, said, want)
+		}
+	}
+}
+
+func TestServiceFile_TakesAWordAsTheRestartPolicy(t *testing.T) {
+	for word, want := range map[string]string{"always": "ALWAYS", "on-failure": "ON_FAILURE", "no": "NEVER"} {
+		input, said := sent(t, nil, leastService+"restart: "+word+"\n", "service", "deploy", "-f", "-")
+		if policy, _ := input["restart"].(map[string]any); policy["when"] != want {
+			t.Errorf("%s: sent %v: %s", word, input["restart"], said)
 		}
 	}
 }

@@ -69,7 +69,9 @@ func badValue(name string, f *pflag.Flag, value string, err error) error {
 		reason = invalid.Unwrap().Error()
 	}
 	switch f.Value.Type() {
-	case "int", "int64", "float64":
+	case "int", "int64":
+		reason = "use a whole number"
+	case "float64":
 		reason = "use a number"
 	case "bool":
 		reason = "use true or false"
@@ -82,6 +84,7 @@ func badValue(name string, f *pflag.Flag, value string, err error) error {
 // quote quotes a user's text and shortens it to 60 characters.
 func quote(value string) string {
 	const most = 60
+	value = redacted(value) // first, because a shortened key is no longer recognized
 	if runes := []rune(value); len(runes) > most {
 		value = string(runes[:most]) + "…"
 	}

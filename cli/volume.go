@@ -100,6 +100,7 @@ func volumeMounts(list []string) ([]muster.VolumeMount, error) {
 	for _, entry := range list {
 		source, rest, _ := strings.Cut(entry, ":")
 		inside, mode, hasMode := strings.Cut(rest, ":")
+		mode = strings.ToLower(mode)
 		if source == "" || inside == "" || hasMode && mode != "ro" && mode != "rw" {
 			return nil, usageError(
 				"--volume %s is not NAME:/PATH or /HOST/PATH:/PATH, optionally followed by :ro", quote(entry))

@@ -35,7 +35,7 @@ func (o *FeedOptions) Validate() error {
 	switch o.Kind {
 	case "", JetStream, Plain, Noop:
 	default:
-		return muster.InvalidField("registration",
+		return muster.InvalidField("registration-publish",
 			"%.80q is no destination; use jetstream, nats or noop", string(o.Kind))
 	}
 	if o.Origin == "" && (o.Kind == "" || o.Kind == JetStream) {

@@ -175,6 +175,7 @@ func (r *Registry) auditBefore(
 		entries = append(entries, more...)
 	}
 	slices.SortFunc(entries, func(a, b *muster.AuditEntry) int { return cmp.Compare(b.ID, a.ID) })
+	entries = slices.CompactFunc(entries, func(a, b *muster.AuditEntry) bool { return a.ID == b.ID })
 	return entries[:min(len(entries), limit)], nil
 }
 

@@ -317,3 +317,18 @@ func TestRevocation_IsTheLastOfAKey(t *testing.T) {
 		}
 	}
 }
+
+func TestAudit_FindsEachObjectOfAnEntry(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world, _ *ledger) {
+		w.join(t, "n1", 4, 4096)
+		in := muster.DeployServiceInput{Name: "web", Type: new(muster.Nano), Image: "minimal", Command: []string{"x"}}
+		if _, _, err := w.DeployService(doing("deployService", "web"), in); err != nil {
+			t.Fatal(err)
+		}
+		for target, want := range map[string]int{"web": 1, "svc-1": 1, "i-1": 1, "i-1 svc-1": 1, "svc": 0, "%": 0} {
+			if got := w.audit(t, &muster.AuditFilter{Target: &target, Action: new("DEPLOYSERVICE")}); len(got) != want {
+				t.Errorf("%s selects %q, want %d", target, got, want)
+			}
+		}
+	})
+}

@@ -49,5 +49,5 @@ func dryRun(w io.Writer, o *output, a *Answer) error {
 	if err := o.file.readState(); err != nil {
 		return cannotWrite(o.Output, err)
 	}
-	return o.judge(a, len(present) > 0, calls)
+	return o.judge(a, len(present) > 0, text, calls)
 }

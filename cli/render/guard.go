@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
@@ -33,7 +34,7 @@ func (c Calls) total() int {
 
 // guard refuses a text if its lookups found far fewer entries than those of the current file. before is nil if a file
 // exists, but the counts are unknown.
-func (t *Target) guard(before, now Calls) error {
+func (t *Target) guard(text []byte, before, now Calls) error {
 	for _, call := range slices.Sorted(maps.Keys(now)) {
 		n := now[call]
 		was, known := before[call]
@@ -50,10 +51,14 @@ func (t *Target) guard(before, now Calls) error {
 				n, was, call, t.maxShrink())
 		}
 	}
-	// A template whose lookups changed must not empty the file either.
-	if len(now) > 0 && now.total() == 0 && before.total() > 0 && !t.AllowEmpty {
+	// A template that changed must not empty the file either. One without lookups may be a fixed text on purpose.
+	switch {
+	case now.total() > 0 || before.total() == 0 || t.AllowEmpty:
+	case len(now) > 0:
 		return t.refuse("--allow-empty",
 			"no entry matches any lookup of the template; the current file has %d entries", before.total())
+	case len(bytes.TrimSpace(text)) == 0:
+		return t.refuse("--allow-empty", "the template is empty; the current file has %d entries", before.total())
 	}
 	return nil
 }

@@ -133,6 +133,21 @@ func TestOnce_GuardsAgainstATemplateThatFindsNothing(t *testing.T) {
 	}
 }
 
+// A full disk or an interrupted copy leaves an empty template.
+func TestOnce_GuardsAgainstAnEmptyTemplate(t *testing.T) {
+	k := keep(t, line)
+	want := k.good(5)
+	k.target.Content = k.template("\n")
+	refused(t, k.once(), render.Refused, "the template is empty", "--allow-empty")
+	if k.read() != want {
+		t.Error("the last good file has changed")
+	}
+	k.target.Content = k.template("return 503;\n")
+	if err := k.once(); err != nil || k.read() != "return 503;\n" {
+		t.Errorf("a fixed text gives %q, %v", k.read(), err)
+	}
+}
+
 // A fall back to a level with few entries is what levels are for.
 func TestOnce_PreferredIsGuardedByAllLevels(t *testing.T) {
 	k := keep(t, `{{ range registrations "prod" "http" "web" "*" "preferred" }}{{ .Address }}

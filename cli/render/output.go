@@ -29,7 +29,7 @@ func (o *output) render(ctx context.Context, a *Answer, log *slog.Logger) error 
 	if err != nil {
 		return cannotWrite(o.Output, err)
 	}
-	if err := o.judge(a, len(present) > 0, calls); err != nil {
+	if err := o.judge(a, len(present) > 0, text, calls); err != nil {
 		return err
 	}
 	if present != nil && bytes.Equal(text, present) && !o.file.Unfinished {
@@ -44,7 +44,7 @@ func (o *output) render(ctx context.Context, a *Answer, log *slog.Logger) error 
 }
 
 // judge refuses a render that the guard does not allow.
-func (o *output) judge(a *Answer, there bool, calls Calls) error {
+func (o *output) judge(a *Answer, there bool, text []byte, calls Calls) error {
 	if !there {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (o *output) judge(a *Answer, there bool, calls Calls) error {
 			"the server cannot reach the feed, and entries from other publishers are as of %s; the file is unchanged: use --allow-incomplete to accept this",
 			a.AsOf.UTC().Format(time.RFC3339))
 	}
-	return o.guard(o.file.Entries, calls)
+	return o.guard(text, o.file.Entries, calls)
 }
 
 // unchanged saves the new lookup counts of an unchanged text.

@@ -9275,9 +9275,9 @@ type AuditEntry {
 input AuditFilter {
   "Match the access key with this id."
   key: ID
-  "Match this action."
+  "Match this action, in any letter case."
   action: String
-  "Match exactly this target."
+  "Match entries with this target, or with this id among the objects of their target."
   target: String
   "Match refused attempts (true) or successful ones (false)."
   refused: Boolean

@@ -11,6 +11,7 @@ const numerals = ".0123456789"
 
 var (
 	errDuration = errors.New("use a time such as 30s, 5m, 1d12h or 2w")
+	errUnitCase = errors.New("use a time such as 30s or 1h, with the unit in lower case; only 1M is 30 days")
 	errTooLong  = errors.New("use a time of at most 292y")
 )
 
@@ -60,6 +61,9 @@ func durationPart(number, unit string) (time.Duration, error) {
 		unit, factor = "h", 24*days
 	}
 	if _, err := time.ParseDuration("1" + unit); err != nil || !isNumber(number) {
+		if unit != strings.ToLower(unit) && isNumber(number) {
+			return 0, errUnitCase
+		}
 		return 0, errDuration
 	}
 	d, err := time.ParseDuration(number + unit)

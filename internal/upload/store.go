@@ -129,6 +129,12 @@ func checkFormat(source *bufio.Reader) error {
 			return nil
 		}
 	}
+	for magic, format := range map[string]string{"PK\x03\x04": "zip", "\xfd7zXZ": "xz", "BZh": "bzip2"} {
+		if bytes.HasPrefix(start, []byte(magic)) {
+			return muster.Errorf(muster.Invalid, "%s files are not unpacked: upload a directory with the "+
+				"unpacked files; to deploy the file itself, such as a jar, upload its directory", format)
+		}
+	}
 	return muster.Errorf(muster.Invalid, "the upload is neither a tar file (plain, gzip or zstd) nor an executable "+
 		"(ELF, or a script that starts with #!): upload the directory that contains the file")
 }

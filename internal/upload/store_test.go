@@ -94,6 +94,7 @@ func TestStore_RefusalsNameTheCause(t *testing.T) {
 	for body, want := range map[string]string{
 		"\ufeff#!/bin/sh\n": "byte order mark", "#!/bin/sh\r\n": "CRLF", "<html>": "upload the directory",
 		text.String(): "no tar file", archive.String(): "<nil>", "#!/bin/sh\n\r\n": "<nil>",
+		"PK\x03\x04": "zip files are not unpacked",
 	} {
 		if _, _, err := s.Put(strings.NewReader(body), -1, nil); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%q: got %v, want %s", body, err, want)

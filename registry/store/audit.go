@@ -29,10 +29,14 @@ func filtered(q *gorm.DB, f *muster.AuditFilter) *gorm.DB {
 	if f == nil {
 		return q
 	}
-	for column, value := range map[string]*string{"key": f.Key, "action": f.Action, "target": f.Target} {
-		if value != nil {
-			q = q.Where(map[string]any{column: *value})
-		}
+	if f.Key != nil {
+		q = q.Where(map[string]any{"key": *f.Key})
+	}
+	if f.Action != nil {
+		q = q.Where("action = ? COLLATE NOCASE", *f.Action)
+	}
+	if f.Target != nil { // an entry lists its objects, separated by blanks
+		q = q.Where("instr(' ' || target || ' ', ?) > 0", " "+*f.Target+" ")
 	}
 	if f.Refused != nil && *f.Refused {
 		q = q.Where("outcome <> ?", muster.AuditDone)

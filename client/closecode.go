@@ -43,6 +43,8 @@ func meaning(code int) (_ muster.Code, final bool) {
 	case websocket.CloseNormalClosure, websocket.CloseGoingAway, websocket.CloseNoStatusReceived,
 		websocket.CloseAbnormalClosure, websocket.CloseServiceRestart, websocket.CloseTryAgainLater, 1014:
 		return muster.Unavailable, false
+	case websocket.CloseProtocolError: // the server's answer to the malformed close frame of a Caddy 2.6 that reloads
+		return muster.Unavailable, false
 	case 4401:
 		return muster.Unauthenticated, true
 	case 4403: // a refused, revoked or expired key stays invalid

@@ -83,6 +83,18 @@ func (c *Client) unreachable(err error) error {
 	}
 }
 
+// fromTransfer is like fromCall, for a request that sends a file.
+func (c *Client) fromTransfer(err error) error {
+	if !broken(err) && !errors.Is(err, net.ErrClosed) {
+		return c.fromCall(err)
+	}
+	return &muster.Error{
+		Code: muster.Unavailable, Err: err,
+		Message: fmt.Sprintf("the connection to %s was closed during the transfer: try again; behind a proxy, raise "+
+			"its time-outs (nginx: client_body_timeout)", c.address().Host),
+	}
+}
+
 // bare returns the cause without the address, which the message already contains.
 func bare(err error) error {
 	if call, ok := errors.AsType[*url.Error](err); ok {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -133,7 +134,8 @@ func (c *Client) ended(err error) error {
 		if closed.Code == 4403 {
 			code = muster.Forbidden
 		}
-		return muster.Errorf(code, "the connection to the command was lost, and it was killed: %s", closed.Text)
+		return muster.Errorf(code, "the connection to the command was lost, and it was killed: %s",
+			cmp.Or(closed.Text, "the server or a proxy closed the connection"))
 	}
 	return c.unreachable(err)
 }

@@ -98,7 +98,7 @@ func (c *Client) ImportImage(ctx context.Context, name, source string, body io.R
 		if own := noted.failure(); own != nil && !refused {
 			return nil, own // the original error, without the transport's wrapping
 		}
-		return nil, c.fromCall(err)
+		return nil, c.fromTransfer(err)
 	}
 	defer response.Body.Close()
 	image := new(Image)

@@ -19,12 +19,12 @@ import (
 
 func TestWatch_TellsCloseCodesApart(t *testing.T) {
 	final := map[int]muster.Code{
-		1002: muster.Internal, 1003: muster.Internal, 1007: muster.Internal, 1008: muster.Internal, 1009: muster.Internal,
+		1003: muster.Internal, 1007: muster.Internal, 1008: muster.Internal, 1009: muster.Internal,
 		1010: muster.Internal, 1011: muster.Internal,
 		4400: muster.Internal, 4401: muster.Unauthenticated, 4403: muster.Forbidden,
 		4406: muster.Internal, 4409: muster.Internal, 4429: muster.Internal, 4500: muster.Internal,
 	}
-	passing := []int{1000, 1001, 1005, 1012, 1013, 1014, 3000, 4000, 4408, 4999}
+	passing := []int{1000, 1001, 1002, 1005, 1012, 1013, 1014, 3000, 4000, 4408, 4999}
 	watch := func(t *testing.T, code int) (dials int, err error) {
 		stage, c := newStage(t,
 			opened(func(p *peer) { p.closeWith(code) }),

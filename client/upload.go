@@ -41,7 +41,7 @@ func (c *Client) Upload(ctx context.Context, name string, body io.Reader, size i
 	} else if err != nil && !ok && unreadable != nil {
 		return nil, unreadable
 	} else if err != nil {
-		return nil, c.fromCall(err)
+		return nil, c.fromTransfer(err)
 	}
 	defer response.Body.Close()
 	stored := new(muster.Upload)

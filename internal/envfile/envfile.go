@@ -15,23 +15,34 @@ const maxNotes = 10
 var (
 	validName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 	exported  = regexp.MustCompile(`^export[ \t]+`)
+	// fullBase64 and lastBase64 match the lines of a wrapped value. openssl wraps at 64 characters, base64 at 76.
+	fullBase64 = regexp.MustCompile(`^["']?([A-Za-z0-9+/]{64}|[A-Za-z0-9+/]{76})$`)
+	lastBase64 = regexp.MustCompile(`^([A-Za-z0-9]{4})*([A-Za-z0-9]{2}==|[A-Za-z0-9]{3}=)$`)
 )
+
+var errContinued = errors.New("it seems to continue the value above, but a value ends with its line; join the lines, " +
+	"or pass the value with --env KEY; if it is a variable, put an empty line before it")
 
 // Parse returns the variables in text, a result of package textfile. lookup supplies the value for a name alone. The
 // notes point to values that a shell would read differently; they are returned with an error too.
 func Parse(text []byte, lookup func(string) (string, bool)) (env map[string]string, notes []string, err error) {
 	env = map[string]string{}
+	above := "" // the value in the previous line
 	for i, line := range strings.Split(string(text), "\n") {
 		if trimmed := strings.TrimSpace(line); trimmed == "" || trimmed[0] == '#' {
+			above = ""
 			continue
 		}
 		line = exported.ReplaceAllString(strings.TrimLeft(line, " \t"), "")
 		name, value, err := variable(line, lookup)
+		if err == nil && continues(above, line) {
+			err = errContinued
+		}
 		if err != nil {
 			return nil, notes, fmt.Errorf("line %d: %w", i+1, err)
 		}
-		env[name] = value
 		_, written, _ := strings.Cut(line, "=")
+		env[name], above = value, written
 		switch note := noteOn(written); {
 		case note != "" && len(notes) < maxNotes:
 			notes = append(notes, fmt.Sprintf("line %d: %s", i+1, note))
@@ -61,12 +72,28 @@ func variable(line string, lookup func(string) (string, bool)) (name, value stri
 	return name, value, nil
 }
 
+// continues reports whether a line that parses as a variable is the end of the value above it. Accepting it would cut a
+// secret short, and show its end as the name of a variable.
+func continues(above, line string) bool {
+	if quoteIsOpen(above) && strings.HasSuffix(line, above[:1]) && strings.Count(line, above[:1]) == 1 {
+		return true
+	}
+	return fullBase64.MatchString(above) && lastBase64.MatchString(line) && line != strings.ToUpper(line)
+}
+
+func isQuoted(value string) bool {
+	return strings.HasPrefix(value, `"`) || strings.HasPrefix(value, "'")
+}
+
+func quoteIsOpen(value string) bool {
+	return isQuoted(value) && !strings.Contains(value[1:], value[:1])
+}
+
 func noteOn(value string) string {
-	quoted := strings.HasPrefix(value, `"`) || strings.HasPrefix(value, "'")
 	switch {
-	case quoted && !strings.Contains(value[1:], value[:1]):
+	case quoteIsOpen(value):
 		return "the quote is not closed, and a value ends with its line; pass a value of several lines with --env KEY"
-	case quoted && strings.HasSuffix(strings.TrimSpace(value), value[:1]):
+	case isQuoted(value) && strings.HasSuffix(strings.TrimSpace(value), value[:1]):
 		return "the quotes are part of the value; remove them unless the program expects them"
 	case strings.Contains(value, " # "):
 		return "the text after # is part of the value; put a comment on a line of its own"

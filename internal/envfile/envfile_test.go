@@ -46,6 +46,26 @@ func TestParse_RefusesWithoutTheLine(t *testing.T) {
 	}
 }
 
+func TestParse_RefusesAValueOfTwoLines(t *testing.T) {
+	full := "A=" + strings.Repeat("a0", 32)
+	for text, refused := range map[string]bool{
+		full + "\nhunter2AAA==": true,
+		full + "\nhunter2=":     true,
+		"A=\"a\nhunter2AAA==\"": true,
+		full + "\n\nhunter2=":   false,
+		full + "\nFOO=":         false,
+		full + "\nproxy=":       false,
+		"A=short\nhunter2=":     false,
+		"A=\"a\nB=\"hunter2\"":  false,
+	} {
+		_, _, err := envfile.Parse([]byte(text), shell)
+		said := fmt.Sprint(err)
+		if refused != strings.HasPrefix(said, "line 2: it seems to continue") || strings.Contains(said, "hunter2") {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"A=hunter2\nSET\n", "A=\"--\nhunter2\n--\"", "export A='hunter2' ", "hunter2== ", "="} {
 		f.Add(seed)
@@ -57,7 +77,7 @@ func FuzzParse(f *testing.F) {
 		}
 		var written []byte
 		for name, value := range env {
-			written = fmt.Appendf(written, "%s=%s\n", name, value)
+			written = fmt.Appendf(written, "%s=%s\n\n", name, value)
 		}
 		if again, _, err := envfile.Parse(written, shell); err != nil || !maps.Equal(again, env) {
 			t.Fatalf("%q is read back as %q, %v", env, again, err)

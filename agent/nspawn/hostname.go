@@ -2,6 +2,7 @@ package nspawn
 
 import (
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,8 +16,14 @@ const (
 	maxHosts = 8 << 20
 )
 
-// hostname returns the host name of a machine, which cannot have underscores.
-func hostname(spec driver.Spec) string { return strings.ReplaceAll(spec.Hostname, "_", "-") }
+// aroundDot matches a dot with the dots and hyphens next to it.
+var aroundDot = regexp.MustCompile(`[.-]*\.[.-]*`)
+
+// hostname returns the host name of a machine. It has no underscores, and each label starts and ends with a letter or
+// digit.
+func hostname(spec driver.Spec) string {
+	return aroundDot.ReplaceAllString(strings.ReplaceAll(spec.Hostname, "_", "-"), ".")
+}
 
 // setHostname writes the machine's name to /etc/hostname, from which an init sets it again, and to /etc/hosts.
 func (r rootfs) setHostname(spec driver.Spec) error {

@@ -182,13 +182,14 @@ func TestPayload_KilledBySignal(t *testing.T) {
 func TestPayload_Hostnames(t *testing.T) {
 	h := newHost(t)
 	d := h.open()
-	for i, name := range []string{"Web_1.example", strings.Repeat("x", 63), "7"} {
+	long := strings.Repeat("x", 63)
+	for i, c := range [][2]string{{"Web_1.example", "Web-1.example"}, {long, long}, {"7", "7"}, {"a..b_.-c", "a.b.c"}} {
+		name, want := c[0], c[1]+"\n"
 		spec := h.spec(fmt.Sprintf("a%d", i), "hostname")
 		spec.Hostname = name
 		if _, err := d.Launch(t.Context(), spec); err != nil {
 			t.Fatal(err)
 		}
-		want := strings.ReplaceAll(name, "_", "-") + "\n"
 		if m := await(t, d, spec.Machine, exited); m.Output != want {
 			t.Errorf("hostname %q: ended with %q, output %q", name, m.Reason, m.Output)
 		}

@@ -17,7 +17,8 @@ func ownPages(origins []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := crossSite.Check(r); err != nil {
 			writeError(w, muster.Errorf(muster.Forbidden,
-				"this page's origin may not call the server; allow it in the server's settings: %w", err))
+				"this page's origin may not call the server; allow it with --allowed-origins, or configure a proxy to "+
+					"forward the header Host with its port: %w", err))
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -45,7 +45,8 @@ func (h *Handler) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if err := h.ownPage(r); err != nil {
 		x.refuse(muster.Errorf(muster.Forbidden,
-			"this page's origin may not call the server; allow it in the server's settings: %w", err))
+			"this page's origin may not call the server; allow it with --allowed-origins, or configure a proxy to "+
+				"forward the header Host with its port: %w", err))
 		return
 	}
 	if r.Method != http.MethodGet && r.Method != http.MethodPost {

@@ -31,14 +31,20 @@ const noSocket =
   `The WebSocket to ${socket.href} could not be opened. If queries work, configure the proxy in front of the server ` +
   'to forward the headers Upgrade, Connection and Host (with its port).';
 
+const lostSocket = 'The connection to the server was lost. Run the subscription again when the server is back.';
+
 // explained wraps a client so that a failed handshake has a message. Browsers report it as an event without details.
-const explained = (client) => ({
-  subscribe: (payload, sink) =>
-    client.subscribe(payload, {
-      ...sink,
-      error: (cause) => sink.error(cause instanceof Event && !('code' in cause) ? [{ message: noSocket }] : cause),
-    }),
-});
+function explained(client) {
+  let message = noSocket;
+  client.on('opened', () => (message = lostSocket)); // the proxy, if there is one, forwards upgrades
+  return {
+    subscribe: (payload, sink) =>
+      client.subscribe(payload, {
+        ...sink,
+        error: (cause) => sink.error(cause instanceof Event && !('code' in cause) ? [{ message }] : cause),
+      }),
+  };
+}
 
 // connect makes the API's client for a session; ended is told when it is over, and why.
 function connect(session, ended) {

@@ -239,37 +239,56 @@ func TestAgent_ConvergesWhateverHappens(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		slow := rapid.IntRange(0, 8).Draw(rt, "seconds of a launch")
 		plan := rapid.SliceOfN(events(), 1, 60).Draw(rt, "plan")
-		var faults []string
-		var log string
-		play(t, func(t *testing.T, w *world) {
-			h := &history{world: w}
-			w.host.OnLaunch(func(ctx context.Context, _ driver.Spec) error {
-				pause(ctx, time.Duration(slow)*time.Second)
-				return ctx.Err()
-			})
-			h.begin()
-			for _, e := range plan {
-				h.happen(e)
-			}
-			h.fail.Store(0)
-			w.cloud.with(func() { w.cloud.fail, w.cloud.lost = nil, false })
-			w.cloud.hide(false)
-			pass(5 * time.Minute)
-			h.converged()
-			launches := h.launches()
-			pass(10 * time.Minute)
-			h.converged()
-			if now := h.launches(); now != launches {
-				w.cloud.with(func() { w.cloud.fault("%d launches after it had converged", now-launches) })
-			}
-			// Told by rapid, so that it looks for a shorter plan.
-			w.cloud.with(func() { faults, w.cloud.faults = w.cloud.faults, nil })
-			log = w.log.String()
-		})
-		if len(faults) > 0 {
-			rt.Fatalf("%s\n%s", strings.Join(faults, "\n"), log)
+		if faults := faultsOf(t, time.Duration(slow)*time.Second, plan); faults != "" {
+			rt.Fatal(faults) // so that rapid looks for a shorter plan
 		}
 	})
+}
+
+// The agent drops its note to start the instance again, and starts it as after an aborted shutdown: five minutes later.
+func TestAgent_ConvergesIfAnInstanceIsUnassignedDuringAReboot(t *testing.T) {
+	plan := []event{
+		{what: "launch"},
+		{what: "time", n: 39},
+		{what: "hidden", really: true},
+		{what: "host restarts"},
+		{what: "time", n: 17},
+	}
+	if faults := faultsOf(t, 8*time.Second, plan); faults != "" {
+		t.Fatal(faults)
+	}
+}
+
+// faultsOf plays a plan on a host whose launches take a given time. It returns the faults with the log, or "".
+func faultsOf(t *testing.T, slow time.Duration, plan []event) (faults string) {
+	play(t, func(t *testing.T, w *world) {
+		h := &history{world: w}
+		w.host.OnLaunch(func(ctx context.Context, _ driver.Spec) error {
+			pause(ctx, slow)
+			return ctx.Err()
+		})
+		h.begin()
+		for _, e := range plan {
+			h.happen(e)
+		}
+		h.fail.Store(0)
+		w.cloud.with(func() { w.cloud.fail, w.cloud.lost = nil, false })
+		w.cloud.hide(false)
+		pass(6 * time.Minute) // longer than the agent waits for a shutdown to complete, plus a launch
+		h.converged()
+		launches := h.launches()
+		pass(10 * time.Minute)
+		h.converged()
+		if now := h.launches(); now != launches {
+			w.cloud.with(func() { w.cloud.fault("%d launches after it had converged", now-launches) })
+		}
+		var found []string
+		w.cloud.with(func() { found, w.cloud.faults = w.cloud.faults, nil })
+		if len(found) > 0 {
+			faults = strings.Join(found, "\n") + "\n" + w.log.String()
+		}
+	})
+	return faults
 }
 
 func (h *history) launches() (n int) {

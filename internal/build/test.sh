@@ -6,6 +6,8 @@ cd "$(dirname "$0")/../.."
 
 # Debian has nginx, HAProxy and nats-server there, and not in a user's PATH.
 PATH=$PATH:/usr/sbin
+# Property tests draw the same cases in every run, so that a failure belongs to the change. `make soak` draws others.
+export RAPID_SEED=${RAPID_SEED:-1}
 together=$(internal/build/packages.sh together)
 alone=$(internal/build/packages.sh alone)
 skip=$(internal/build/packages.sh skip)

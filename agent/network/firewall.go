@@ -1,7 +1,6 @@
 package network
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,8 +14,6 @@ import (
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
-	"github.com/vishvananda/netlink/nl"
-	"golang.org/x/sys/unix"
 )
 
 // Dropper is a firewall of the node that drops packets forwarded to and from instances.
@@ -89,38 +86,14 @@ func (n *Network) nftDroppers() (found []Dropper, err error) {
 		if !drops(c, rules) {
 			continue
 		}
-		var beside []string
-		named := false
-		for _, other := range chains {
-			if other.Table.Name != c.Table.Name || other.Table.Family != c.Table.Family {
-				continue
-			}
-			beside = append(beside, other.Name)
-			named = named || other.Type != nftables.ChainTypeNAT && n.namedBy(conn, other)
-		}
-		if !named {
-			found = append(found, n.dropper(c, beside))
+		table := slices.DeleteFunc(slices.Clone(chains), func(other *nftables.Chain) bool {
+			return other.Table.Name != c.Table.Name || other.Table.Family != c.Table.Family
+		})
+		if !n.decidedIn(conn, table) {
+			found = append(found, n.dropper(c, namesOf(table)))
 		}
 	}
 	return found, nil
-}
-
-// namedBy reports whether a rule of a chain names the instances' bridge or network.
-func (n *Network) namedBy(conn *nftables.Conn, c *nftables.Chain) bool {
-	rules, err := conn.GetRules(c.Table, c)
-	if err == nil {
-		return slices.ContainsFunc(rules, n.names)
-	}
-	// The library cannot decode every expression, and a single unknown one makes the whole chain unreadable. The
-	// kernel's answer contains the name of the bridge as plain text.
-	const kind, answer = unix.NFNL_SUBSYS_NFTABLES<<8 | unix.NFT_MSG_GETRULE, unix.NFNL_SUBSYS_NFTABLES<<8 | unix.NFT_MSG_NEWRULE
-	request := nl.NewNetlinkRequest(kind, unix.NLM_F_DUMP)
-	request.AddData(&nl.Nfgenmsg{NfgenFamily: byte(c.Table.Family), Version: nl.NFNETLINK_V0})
-	request.AddData(nl.NewRtAttr(unix.NFTA_RULE_TABLE, nl.ZeroTerminated(c.Table.Name)))
-	request.AddData(nl.NewRtAttr(unix.NFTA_RULE_CHAIN, nl.ZeroTerminated(c.Name)))
-	messages, err := request.Execute(unix.NETLINK_NETFILTER, answer)
-	return err == nil &&
-		slices.ContainsFunc(messages, func(m []byte) bool { return bytes.Contains(m, []byte(n.Bridge())) })
 }
 
 // drops reports whether a chain drops packets that match none of its rules.
@@ -145,52 +118,6 @@ func drops(c *nftables.Chain, rules []*nftables.Rule) bool {
 		}
 	}
 	return c.Policy != nil && *c.Policy == nftables.ChainPolicyDrop
-}
-
-// names reports whether a rule matches the bridge or the instances' addresses. Then an administrator has already
-// decided about their packets, and the chain is not reported.
-func (n *Network) names(rule *nftables.Rule) bool {
-	byName, byAddr, mask := false, false, []byte(nil)
-	for _, e := range rule.Exprs {
-		switch e := e.(type) {
-		case *expr.Meta:
-			byName, byAddr = e.Key == expr.MetaKeyIIFNAME || e.Key == expr.MetaKeyOIFNAME, false
-		case *expr.Payload:
-			byName, byAddr, mask = false, e.Base == expr.PayloadBaseNetworkHeader && (e.Offset == 12 || e.Offset == 16), nil
-		case *expr.Bitwise:
-			mask = e.Mask
-		case *expr.Cmp:
-			if byName && e.Op == expr.CmpOpEq && n.isBridge(e.Data) || byAddr && e.Op == expr.CmpOpEq && n.isHere(e.Data, mask) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// isBridge reports whether an interface name in a rule matches the bridge. A name that ends in * is stored without a
-// final zero byte.
-func (n *Network) isBridge(data []byte) bool {
-	name, _, whole := bytes.Cut(data, []byte{0})
-	return len(name) > 0 && (string(name) == n.Bridge() || !whole && strings.HasPrefix(n.Bridge(), string(name)))
-}
-
-// isHere reports whether a network in a rule contains the instances' network.
-func (n *Network) isHere(data, mask []byte) bool {
-	if len(data) == 0 || len(data) > 4 || !n.firewall.machines.IsValid() {
-		return false
-	}
-	bits := 8 * len(data)
-	if len(mask) == 4 {
-		bits = 0
-		for _, b := range mask {
-			for ; b&0x80 != 0; b <<= 1 {
-				bits++
-			}
-		}
-	}
-	addr := netip.AddrFrom4([4]byte(append(slices.Clone(data), make([]byte, 4-len(data))...)))
-	return bits > 0 && netip.PrefixFrom(addr, bits).Masked().Contains(n.firewall.machines)
 }
 
 // dropper returns the firewall that a chain belongs to, recognised by the other chains, and the command that opens it.
@@ -248,27 +175,6 @@ func (n *Network) firewalld() Dropper {
 	return Dropper{Name: "firewalld", Fix: create + "firewall-cmd " + strings.Join(steps, " && firewall-cmd ")}
 }
 
-// namedIn reports whether one of the rules, in the format of iptables -S, matches the bridge or the instances'
-// addresses.
-func (n *Network) namedIn(rules string) bool {
-	words := strings.Fields(rules)
-	for i, word := range words[:max(len(words)-1, 0)] {
-		switch word {
-		case "-i", "-o":
-			name, wild := strings.CutSuffix(words[i+1], "+")
-			if name == n.Bridge() || wild && strings.HasPrefix(n.Bridge(), name) {
-				return true
-			}
-		case "-s", "-d":
-			prefix, err := netip.ParsePrefix(words[i+1])
-			if err == nil && prefix.Bits() > 0 && prefix.Contains(n.firewall.machines) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // legacyDroppers examines the table filter of iptables-legacy if it exists. Listing the rules would create the table.
 func (n *Network) legacyDroppers(ctx context.Context) ([]Dropper, error) {
 	tables, err := os.ReadFile("/proc/net/ip_tables_names")
@@ -284,7 +190,7 @@ func (n *Network) legacyDroppers(ctx context.Context) ([]Dropper, error) {
 		return nil, fmt.Errorf("read the rules of %s: %w", program, err)
 	}
 	text := string(out)
-	if !strings.Contains(text, "-P FORWARD DROP\n") || n.namedIn(text) {
+	if !strings.Contains(text, "-P FORWARD DROP\n") || n.decidedInLegacy(text) {
 		return nil, nil
 	}
 	var chains []string

@@ -141,9 +141,12 @@ func TestNetwork_FindsFirewallsThatDrop(t *testing.T) {
 	far := lan(t, prefix)
 	run(t, "ip", "-n", far, "route", "add", "default", "via", "10.77.0.1")
 	echo(t, a, "10.99.7.2:8080")
+	const policy = "add table ip x; add chain ip x f { type filter hook forward priority 0; policy drop; }; "
 	for _, c := range []struct{ name, rules, who string }{
 		{"a policy", "add table inet mine; add chain inet mine gate { type filter hook forward priority 0; policy drop; }", "the nftables chain inet mine gate"},
 		{"a last rule", "add table ip mine; add chain ip mine gate { type filter hook forward priority 0; }; add rule ip mine gate counter drop", "the nftables chain ip mine gate"},
+		{"a rule for input", policy + "add chain ip x in { type filter hook input priority 0; }; add chain ip x user; add rule ip x in jump user; add rule ip x user ip saddr 10.0.0.0/8 accept", "the nftables chain ip x f"},
+		{"a rule that drops", policy + "add rule ip x f ip saddr 10.0.0.0/8 tcp dport 25 drop", "the nftables chain ip x f"},
 		{"Docker", "add table ip filter; add chain ip filter DOCKER-USER; add chain ip filter FORWARD { type filter hook forward priority 0; policy drop; }; add rule ip filter FORWARD jump DOCKER-USER", "Docker"},
 		{"firewalld", "add table inet firewalld; add chain inet firewalld filter_FORWARD { type filter hook forward priority 10; }; add rule inet firewalld filter_FORWARD reject with icmpx admin-prohibited", "firewalld"},
 	} {
@@ -177,6 +180,7 @@ func TestNetwork_FindsFirewallsThatDrop(t *testing.T) {
 		"a rule for all bridges":         `add table ip x; add chain ip x f { type filter hook forward priority 0; policy drop; }; add rule ip x f oifname "mb*" accept`,
 		"a rule for the network":         "add table ip x; add chain ip x f { type filter hook forward priority 0; policy drop; }; add rule ip x f ip saddr 10.99.0.0/16 accept",
 		"a rule for part of the network": "add table ip x; add chain ip x f { type filter hook forward priority 0; policy drop; }; add rule ip x f ip saddr 10.99.0.0/20 accept",
+		"a chain for input and forward":  policy + "add chain ip x in { type filter hook input priority 0; }; add chain ip x user; add rule ip x in jump user; add rule ip x f goto user; add rule ip x user ip saddr 10.0.0.0/8 accept",
 		"IPv6 alone":                     "add table ip6 x; add chain ip6 x f { type filter hook forward priority 0; policy drop; }",
 	} {
 		run(t, "nft", rules)

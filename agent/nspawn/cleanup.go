@@ -58,6 +58,8 @@ func (m machine) judge(res result, oom bool) ending {
 		e.Code, e.Reason = nil, couldNotStart+lastLine(output)
 	case !res.running && *e.Code != 0 && execFailure.MatchString(lastLine(output)):
 		e.Code, e.Reason = nil, couldNotStart+execFailure.FindString(lastLine(output))
+	case *e.Code == 1 && leaderSignal(output) != 0:
+		e.Code, e.Reason = nil, driver.Exit{Signal: int(leaderSignal(output))}.String()
 	case res.vague:
 		e.Reason = "killed by a signal, or exited with 255: this kernel does not report which"
 	default:

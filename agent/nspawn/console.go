@@ -33,6 +33,17 @@ const (
 
 var execFailure = regexp.MustCompile(`execv\(.*\) failed: .*`)
 
+// leaderKilled matches the message with which systemd-nspawn exits after a signal has ended process 1.
+var leaderKilled = regexp.MustCompile(`Container \S+ terminated by signal ([A-Z0-9]+)\.$`)
+
+// leaderSignal returns the signal that ended process 1 according to the console's output, or 0.
+func leaderSignal(output string) unix.Signal {
+	if found := leaderKilled.FindStringSubmatch(lastLine(output)); found != nil {
+		return unix.SignalNum("SIG" + found[1])
+	}
+	return 0
+}
+
 // span says which part of a console's output is in console.log. It is stored in console.json. Without that, console.log
 // has all output.
 type span struct {

@@ -111,6 +111,7 @@ func (s *supervisor) settle() error {
 		if !ok {
 			return nil
 		}
+		s.openPayload() // it may have been forked and executed since the call above
 		s.progress.Payload = payload
 	}
 	s.result.running, s.progress.Running = true, true

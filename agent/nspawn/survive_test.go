@@ -111,7 +111,7 @@ func TestSurvive_Kills(t *testing.T) {
 		reason string
 	}{
 		"systemd-nspawn":                    {[]string{"nspawn"}, "killed by signal 9 (SIGKILL)"},
-		"process 1 of the machine":          {[]string{"leader"}, ""},
+		"process 1 of the machine":          {[]string{"leader"}, "killed by signal 9 (SIGKILL)"},
 		"supervisor and systemd-nspawn":     {[]string{"supervisor", "nspawn"}, "exit status unknown"},
 		"supervisor, systemd-nspawn and it": {[]string{"supervisor", "nspawn", "leader"}, "exit status unknown"},
 	} {
@@ -128,12 +128,6 @@ func TestSurvive_Kills(t *testing.T) {
 				kill(t, pid)
 			}
 			m := await(t, d, spec.Machine, exited)
-			if c.reason == "" {
-				c.reason = "killed by a signal, or exited with 255"
-				if exact(t) {
-					c.reason = "killed by signal 9 (SIGKILL)"
-				}
-			}
 			if !strings.Contains(m.Reason, c.reason) {
 				t.Errorf("ended with %q, want %q", m.Reason, c.reason)
 			}

@@ -21,6 +21,10 @@ func (a *app) removeLeftovers(ctx context.Context) error {
 		return err
 	}
 	for _, l := range all {
+		if l.MovedTo != "" {
+			a.say("left %s alone: it was moved to %s", l.StateDir, l.MovedTo)
+			continue
+		}
 		if err := l.Remove(ctx, leftoverGrace); err != nil {
 			return err
 		}

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
 )
 
@@ -23,6 +24,7 @@ import (
 type Leftover struct {
 	StateDir string
 	Machines []string // the running machines; none if only their bridge is left
+	MovedTo  string   // the directory's new path if it was moved instead of deleted; Remove then refuses
 
 	supervisors []process
 }
@@ -46,7 +48,7 @@ func Leftovers() ([]Leftover, error) {
 			continue
 		}
 		if found[m.state] == nil {
-			found[m.state] = &Leftover{StateDir: m.state}
+			found[m.state] = &Leftover{StateDir: m.state, MovedTo: movedTo(pid, m)}
 		}
 		l := found[m.state]
 		l.Machines, l.supervisors = append(l.Machines, m.name), append(l.supervisors, p)
@@ -85,6 +87,18 @@ func supervisedBy(pid int) (machine, bool) {
 	return machineAt(path), ours && filepath.Base(filepath.Dir(path)) == "machines"
 }
 
+// movedTo returns the state directory that contains the open files of a machine's supervisor; "": they were deleted.
+func movedTo(pid int, m machine) string {
+	open, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
+	for _, link := range open {
+		path, _ := os.Readlink(link) // empty if it was closed meanwhile
+		if other := machineAt(filepath.Dir(path)); other.name == m.name && exists(path) {
+			return other.state
+		}
+	}
+	return ""
+}
+
 // sharesHost reports whether a process has the root directory and the network namespace of this one. The paths of
 // another container mean other files.
 func sharesHost(pid int) bool {
@@ -99,8 +113,12 @@ func sharesHost(pid int) bool {
 }
 
 // Remove stops the machines, and kills them if they have not ended after grace. If the state directory is gone, it also
-// removes their bridge and its rules.
+// removes their bridge and its rules. CONFLICT: the directory was moved, so an agent may still manage the machines.
 func (l Leftover) Remove(ctx context.Context, grace time.Duration) error {
+	if l.MovedTo != "" {
+		return muster.Errorf(muster.Conflict, "%s was moved to %s while its instances ran; move it back", l.StateDir,
+			l.MovedTo)
+	}
 	var errs []error
 	for i, p := range l.supervisors {
 		if err := endSupervised(ctx, p, grace); err != nil {

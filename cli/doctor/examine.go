@@ -294,8 +294,13 @@ func (f Facts) clock() Finding {
 
 func (f Facts) leftovers() Finding {
 	const check = "leftovers"
-	var texts []string
+	var texts, moved []string
 	for _, l := range f.Leftovers {
+		if l.MovedTo != "" {
+			moved = append(moved, fmt.Sprintf("%s was moved to %s while its instances ran; stop its agent and move "+
+				"it back", l.StateDir, l.MovedTo))
+			continue
+		}
 		text := "the network of the deleted directory " + l.StateDir + " is left"
 		if len(l.Machines) > 0 {
 			text = fmt.Sprintf("instances still run whose files in %s were deleted: %s",
@@ -309,8 +314,10 @@ func (f Facts) leftovers() Finding {
 	case f.LeftoversErr != nil:
 		return told(check, Warn, fmt.Errorf("not checked: %w", f.LeftoversErr))
 	case len(texts) > 0:
-		return Finding{check, Warn, strings.Join(texts, "; ") +
+		return Finding{check, Warn, strings.Join(append(moved, texts...), "; ") +
 			"; end and remove them: muster doctor --remove-leftovers"}
+	case len(moved) > 0:
+		return Finding{check, Warn, strings.Join(moved, "; ")}
 	}
 	return Finding{check, OK, "no instance runs whose files were deleted"}
 }

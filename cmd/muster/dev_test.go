@@ -135,7 +135,14 @@ func TestDev_Deleted(t *testing.T) {
 	if found := inside("muster", "doctor", "--remove-leftovers"); !strings.Contains(found, "there are no leftovers") {
 		t.Errorf("while the directory exists: %s", found)
 	}
-	if err := os.RemoveAll(d.dir); err != nil {
+	moved := t.TempDir() + "/moved"
+	command(t, "mv", d.dir, moved)
+	for _, args := range [][]string{{"muster", "doctor"}, {"muster", "doctor", "--remove-leftovers"}} {
+		if found := inside(args...); !strings.Contains(found, "was moved to "+moved+"/agent") {
+			t.Errorf("after it was moved: %s", found)
+		}
+	}
+	if err := os.RemoveAll(moved); err != nil {
 		t.Fatal(err)
 	}
 	_, advice, _ := strings.Cut(inside("muster", "doctor"), "WARN  leftovers ")

@@ -39,7 +39,7 @@ func (d *Driver) FailedUnits(ctx context.Context) (found []muster.NodeConditionI
 				Code: muster.UnitsFailed, Object: m.Spec.Instance, Notice: true,
 				Message: "systemd inside instance " + m.Spec.Instance + " is degraded: " +
 					named(failed) + "; for the cause, run muster exec " + m.Spec.Instance +
-					" systemctl status " + failed[0],
+					" -- systemctl status " + failed[0],
 			})
 		}
 	}

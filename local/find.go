@@ -106,6 +106,9 @@ func serversIn(dir string) (found []Server) {
 // keeps reports whether the key file belongs to one of the owners, here or as the server sees it. It returns true for a
 // file that cannot be accessed, because reading it will report the error.
 func keeps(s *Server, owners []uint32) bool {
+	if slices.Max(owners) == 0 { // only root can have announced it, for example on the files of a user's first try
+		owners = []uint32{0, s.KeyOwner}
+	}
 	info, err := os.Stat(s.KeyFile)
 	return err != nil || ownedBy(info, owners) || s.owns(info, owners)
 }

@@ -167,6 +167,10 @@ func TestServers_BelieveOnlyWhoLivesAndMay(t *testing.T) {
 		}
 		cases["another user's file"] = change{give(func(path, _ string) string { return path }), 0}
 		cases["another user's directory"] = change{give(func(path, _ string) string { return filepath.Dir(path) }), 0}
+		cases["a key that root announced as another user's"] = change{func(t *testing.T, path, keyFile string) {
+			give(func(_, keyFile string) string { return keyFile })(t, path, keyFile)
+			rewrite(func(s *local.Server) { s.KeyOwner = 12345 })(t, path, keyFile)
+		}, 1}
 		cases["another user's key"] = change{give(func(_, keyFile string) string { return keyFile }), 0}
 	}
 	for name, c := range cases {

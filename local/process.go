@@ -14,6 +14,10 @@ func (s *Server) identify() (err error) {
 	if s.Started, err = startOf(s.PID); err != nil {
 		return err
 	}
+	var key syscall.Stat_t
+	if self() == 0 && syscall.Stat(s.KeyFile, &key) == nil {
+		s.KeyOwner = key.Uid
+	}
 	s.Network, err = networkID()
 	return err
 }

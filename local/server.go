@@ -15,6 +15,8 @@ type Server struct {
 	Addr netip.AddrPort `json:"addr"`
 	// KeyFile contains the ADMIN key from the server's first start.
 	KeyFile string `json:"keyFile"`
+	// KeyOwner is the user to whom KeyFile belongs, if root started the server. Announce sets it.
+	KeyOwner uint32 `json:"keyOwner,omitempty"`
 	// CAFile contains the certificates to verify the server; empty: no TLS.
 	CAFile string `json:"caFile,omitempty"`
 	// Cluster is the uid of the cluster; empty: announced by an older version.

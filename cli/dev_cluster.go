@@ -34,6 +34,9 @@ const devClusterFile = "cluster.json"
 // it chooses and stores them; --publish-address has an effect only then. others are the servers that run on this
 // machine.
 func (d *devFlags) chooseSettings(others []local.Server) error {
+	if at := d.agent.publishAt; at != "" && d.isNew() && !canListen(net.JoinHostPort(at, "0")) {
+		return usageError("--publish-address %s is not an address of this machine; see ip address", at)
+	}
 	path := filepath.Join(d.dir, devClusterFile)
 	var c devCluster
 	text, err := os.ReadFile(path)
@@ -47,6 +50,12 @@ func (d *devFlags) chooseSettings(others []local.Server) error {
 	}
 	if err != nil {
 		return fmt.Errorf("settings of this cluster in %s: %w", path, err)
+	}
+	if c.InstanceNetwork.IsValid() && d.given("instance-network") && c.InstanceNetwork != d.server.InstanceNetwork {
+		c.InstanceNetwork = d.server.InstanceNetwork // the next start without the flag must not go back
+		if err := c.write(path); err != nil {
+			return fmt.Errorf("settings of this cluster in %s: %w", path, err)
+		}
 	}
 	d.agent.publishAt = c.PublishAddress
 	if c.InstanceNetwork.IsValid() && !d.given("instance-network") {
@@ -82,14 +91,18 @@ func (d *devFlags) newCluster(path string, others []local.Server) (devCluster, e
 		c.InstanceNetwork, before = d.freeNetwork(others)
 		c.PublishFrom = d.server.PublishFrom + before*portsPerCluster
 	}
+	return c, c.write(path)
+}
+
+func (c devCluster) write(path string) error {
 	text, err := json.Marshal(c)
 	if err == nil {
-		err = os.MkdirAll(d.dir, 0o700)
+		err = os.MkdirAll(filepath.Dir(path), 0o700)
 	}
 	if err == nil {
 		err = os.WriteFile(path, append(text, '\n'), 0o644)
 	}
-	return c, err
+	return err
 }
 
 // maxClusters is the number of networks that freeNetwork tries.

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -14,7 +15,7 @@ const addressesPerNode = 253
 // subnetOf returns the /24 of a node that registers. A node that returns keeps its own, unless another node has it now.
 // A new node that already runs instances gets the /24 of their addresses, if no other node has it.
 func (r *Registry) subnetOf(v View, before *muster.Node, in *muster.RegisterNodeInput) (string, error) {
-	if before != nil {
+	if before != nil && !r.leavesNetwork(v, before, in) {
 		others := state.Where(v.NodesInSubnet(before.Subnet), (*muster.Node).Live)
 		if before.Live() || count(others) == 0 {
 			return before.Subnet, nil
@@ -32,6 +33,26 @@ func (r *Registry) subnetOf(v View, before *muster.Node, in *muster.RegisterNode
 		}
 	}
 	return r.freeSubnet(v)
+}
+
+// leavesNetwork reports whether a node gives up its /24: the cluster has another instance network now, and nothing runs
+// or starts in the old one.
+func (r *Registry) leavesNetwork(v View, n *muster.Node, in *muster.RegisterNodeInput) bool {
+	subnet, err := netip.ParsePrefix(n.Subnet)
+	if err != nil || r.opts.InstanceNetwork.Contains(subnet.Addr()) {
+		return false
+	}
+	ended := func(s muster.InstanceStatus) bool {
+		return s == muster.Stopped || s == muster.Failed || s == muster.Terminated
+	}
+	for i := range v.InstancesOn(n.UID) {
+		if !ended(i.Status) {
+			return false
+		}
+	}
+	_, free := v.FreeSubnet(r.opts.InstanceNetwork)
+	runs := func(m muster.InstanceReportInput) bool { return !ended(m.Status) }
+	return free && !slices.ContainsFunc(in.Instances, runs)
 }
 
 // reserved reports whether a subnet belongs to another machine. A forgotten machine that joins again is recognised by

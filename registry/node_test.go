@@ -217,3 +217,25 @@ func TestChanges_OfARemovedNodeByItsName(t *testing.T) {
 		t.Errorf("%+v, %v, want that it joined and was removed", found, err)
 	}
 }
+
+func TestRegisterNode_MovesAnIdleNodeToAnotherNetwork(t *testing.T) {
+	dir := t.TempDir()
+	w := open(t, setup{dir: dir, opts: optionsWithNetwork("10.9.0.0/16")})
+	busy := w.join(t, "busy", 1, 1024)
+	if _, _, err := w.LaunchInstance(ctx, launch(muster.Nano)); err != nil {
+		t.Fatal(err)
+	}
+	idle := w.join(t, "idle", 1, 1024)
+	w.stop()
+	w = open(t, setup{dir: dir, opts: optionsWithNetwork("10.20.0.0/16")})
+	for n, want := range map[*muster.Node]string{busy: "10.9.0.0/24", idle: "10.20.0.0/24"} {
+		in := nodeInput(string(n.ID), 1, 1024)
+		in.UID, in.Incarnation = &n.UID, 2
+		if _, err := w.RegisterNode(ctx, in); err != nil {
+			t.Fatal(err)
+		}
+		if got := w.Node(string(n.ID)).Subnet; got != want {
+			t.Errorf("%s has %s, want %s", n.ID, got, want)
+		}
+	}
+}

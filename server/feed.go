@@ -358,6 +358,12 @@ func (d *discovery) Verify(ctx context.Context, repair bool) ([]muster.FeedFindi
 	if d.kind() != registration.JetStream {
 		return nil, muster.Errorf(muster.Conflict, "the server does not publish to JetStream, so there is nothing to verify: set --registration-publish=jetstream")
 	}
+	if fault := d.reachability.streamFault(); fault != "" {
+		return nil, muster.Errorf(muster.Unavailable, "%s", fault)
+	}
+	if refusal, _ := d.feed.Keeper.Flaw(); refusal != "" && repair {
+		return nil, muster.Errorf(muster.Conflict, "the discovery feed cannot be repaired: %s", refusal)
+	}
 	found, err := d.feed.Verify(ctx, repair)
 	if errors.Is(err, registration.ErrUnavailable) {
 		return nil, muster.Errorf(muster.Unavailable, "%w", err)

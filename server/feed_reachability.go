@@ -36,6 +36,13 @@ func (r *feedReachability) setFollower(reason string) {
 	r.reportLocked()
 }
 
+// streamFault returns why the stream cannot be used, or "".
+func (r *feedReachability) streamFault() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.stream
+}
+
 func (r *feedReachability) reportLocked() {
 	switch {
 	case r.stream != "":

@@ -45,6 +45,9 @@ func TestFeed_HealthNamesAnUnsuitableStream(t *testing.T) {
 				}
 				return false
 			})
+			if found, err := c.VerifyFeed(t.Context(), true); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("a repair finds %v, %v", found, err)
+			}
 		})
 	}
 }

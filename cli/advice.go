@@ -27,9 +27,15 @@ func (t *endpoint) explainNoServer(err error) error {
 	if t.named || t.local != nil || !errors.Is(err, syscall.ECONNREFUSED) {
 		return err
 	}
-	return &muster.Error{
-		Code: muster.Unavailable, Err: err,
-		Message: "no server runs at " + t.url + "; start one with muster server or muster dev, or name another one " +
-			"with --server or muster login",
+	next := "start one with muster server or muster dev, or name another one with --server or muster login"
+	var choices []string
+	for _, s := range t.here {
+		if one := new(endpoint); one.useLocalServer(s) != nil {
+			choices = append(choices, "--server "+one.url)
+		}
 	}
+	if len(choices) > 0 {
+		next = "choose one of this machine's servers with " + listed(choices, "or")
+	}
+	return &muster.Error{Code: muster.Unavailable, Err: err, Message: "no server runs at " + t.url + "; " + next}
 }

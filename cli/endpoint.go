@@ -40,6 +40,7 @@ type endpoint struct {
 	keep  func(text string) error // replaces the key at its source; nil: not possible
 	roots []*x509.Certificate     // authorities to verify the server; nil: this machine's
 	note  string                  // explains why no key was found
+	here  []local.Server          // the servers on this machine, if none of them was chosen
 }
 
 // noteGiven records which flags were given before variables are read, because a flag takes precedence over every
@@ -150,6 +151,7 @@ func (a *app) findLocalServer(t *endpoint) (*localServer, error) {
 		}
 	}
 	if t.named || len(servers) != 1 {
+		t.here = servers
 		return nil, nil
 	}
 	return t.useLocalServer(servers[0]), nil

@@ -207,6 +207,8 @@ if [ -e "$work/muster" ]; then
 else
 	run install_package "install the package"
 fi
+# The default image of launches. A node that only runs imported images works without it.
+[ -z "$fresh" ] || MUSTER_STATE_DIR=$state muster image build-minimal >/dev/null 2>&1 || :
 run start_agent "start the agent"
 tell "fact node $(uid)"
 tell done

@@ -114,8 +114,10 @@ func TestPackages_MachineAdd(t *testing.T) {
 	within(t, "nothing is left of an interrupted installation", func() bool { return other.left(t) == "" })
 
 	watchSecrets(t, other)
-	if _, err := server.machineAdd(t, "--label", "zone=a", "admin@10.0.0.2"); err != nil {
+	if out, err := server.machineAdd(t, "--label", "zone=a", "admin@10.0.0.2"); err != nil {
 		t.Fatal("the machine was not added")
+	} else if !strings.Contains(out, " minimal ") {
+		t.Error("the node lacks the default image")
 	}
 	uid := server.uid(t, "edge")
 	out, err := server.machineAdd(t, "root@nowhere", "root@10.0.0.2")

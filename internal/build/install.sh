@@ -10,6 +10,7 @@
 #   DESTDIR   put before every path, for packages
 #   UNITDIR   for units; systemd reads $PREFIX/lib/systemd/system for the prefixes /usr and /usr/local only
 set -euo pipefail
+umask 022
 cd "$(dirname "$0")/../.."
 program=${1:-bin/muster}
 prefix=${PREFIX:-/usr/local}
@@ -39,5 +40,8 @@ END
 bin/muster man "$share/man/man1"
 if [ -z "$root" ] && [ -d /run/systemd/system ] && [ "$(id -u)" -eq 0 ]; then
 	systemctl daemon-reload
+fi
+if [[ -z $root && $units != @(/etc|/usr/lib|/lib|/usr/local/lib)/systemd/system ]]; then
+	echo "install: systemd does not read $units; enable the units by their path, or set UNITDIR" >&2
 fi
 echo "install: $root$prefix/bin/muster, its units in $root$units, completion and manual pages in $share"

@@ -23,8 +23,25 @@ installed() {
 	if command -v dpkg-query >/dev/null; then
 		[ "$(dpkg-query -W -f='${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
 	else
-		false
+		PATH=$PATH:/usr/sbin:/sbin command -v "$(program_of "$1")" >/dev/null
 	fi
+}
+
+# program_of prints a program by which a Debian package is recognised on other distributions.
+program_of() {
+	case $1 in
+	libc6-dev) echo gcc ;;
+	systemd-container) echo systemd-nspawn ;;
+	busybox-static) echo busybox ;;
+	e2fsprogs) echo mkfs.ext4 ;;
+	iproute2) echo ip ;;
+	nftables) echo nft ;;
+	util-linux) echo nsenter ;;
+	procps) echo ps ;;
+	dbus) echo dbus-daemon ;;
+	systemd-sysv) echo systemctl ;;
+	*) echo "$1" ;;
+	esac
 }
 
 # missing prints those of its arguments that are not installed.
@@ -126,16 +143,19 @@ progress() {
 
 # install_or_tell installs its arguments as root, and says what to do otherwise.
 install_or_tell() {
-	if [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null; then
+	if ! command -v apt-get >/dev/null; then
+		echo "setup: install your distribution's packages for these of Debian: $*" >&2
+	elif [ "$(id -u)" -eq 0 ]; then
 		install "$@"
 		return
+	else
+		{
+			echo "setup: these packages are missing, and only root can install them:"
+			echo
+			echo "    sudo apt-get update && sudo apt-get install --no-install-recommends $*"
+			echo
+		} >&2
 	fi
-	{
-		echo "setup: these packages are missing, and only root can install them:"
-		echo
-		echo "    sudo apt-get update && sudo apt-get install --no-install-recommends $*"
-		echo
-	} >&2
 	tell_what_is_left_out "$@"
 }
 

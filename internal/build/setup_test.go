@@ -24,6 +24,9 @@ echo "dlstatus:1:50.0000:Retrieving" >&3; echo "Reading package lists..."
 // onTerminal is a variable for setUp that runs the script on a terminal.
 const onTerminal = "TERM=dumb"
 
+// notDebian is a variable for setUp that removes Debian's package tools.
+const notDebian = "DISTRIBUTION=fedora"
+
 // setUp runs setup.sh in a copy of what it needs, on a Debian machine without curl and Node.js.
 func setUp(t *testing.T, what string, env string) (said, calls string, err error) {
 	t.Helper()
@@ -38,6 +41,9 @@ func setUp(t *testing.T, what string, env string) (said, calls string, err error
 		}
 	}
 	for name, text := range fakes {
+		if env == notDebian && (name == "apt-get" || name == "dpkg-query") {
+			continue
+		}
 		write(t, filepath.Join(bin, name), "#!/usr/bin/env bash\n"+text+"\n")
 	}
 	for from, to := range map[string]string{
@@ -85,6 +91,10 @@ func TestSetup(t *testing.T) {
 		"a user is told":      {what: "test", env: "ID=1000", says: []string{"sudo apt-get update", "-recommends " + missing}},
 		"an old Go":           {what: "test", env: "GO=1.19.8", fails: true, says: []string{"is Go 1.19.8", "https://go.dev/dl/"}},
 		"Go gets a newer one": {what: "run", env: "GO=1.24.4"},
+		"another distribution": {
+			what: "run", env: notDebian, fails: true,
+			says: []string{"install your distribution's packages for these of Debian: gcc", "without a C compiler"},
+		},
 		"packages fail": {
 			what: "test", env: "BROKEN=1", fails: true, calls: missing,
 			says: []string{"E: Unable to locate package curl\n", "all output is in bin/setup.log\n"},

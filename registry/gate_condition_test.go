@@ -108,3 +108,12 @@ func TestGate_NeedsAReachablePortWhereThatIsAskedFor(t *testing.T) {
 		})
 	}
 }
+
+// The API cannot return a zero time, and answered INTERNAL.
+func TestRegistrations_BeforeTheFeedWasReached(t *testing.T) {
+	w := open(t, setup{feed: &feed{}})
+	found, err := w.Registrations(muster.RegistrationFilter{}, false)
+	if err != nil || found.Complete || found.AsOf.IsZero() {
+		t.Errorf("found %+v, %v", found, err)
+	}
+}

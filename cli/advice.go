@@ -15,7 +15,7 @@ var listAdvice = regexp.MustCompile(`see the list of (node|instance|service|imag
 // inCommandTerms replaces API terms in a message from the server with the matching flags and commands.
 func inCommandTerms(text string) string {
 	text = strings.NewReplacer(
-		"\n", "; ", "queueTimeout: it", "--queue-timeout", "queue: true", "--queue",
+		"\n", "; ", "queue: true", "--queue",
 		"expiresAt: ", "--expires: ",
 		"see the list of registrations", "see muster registration query",
 	).Replace(text)

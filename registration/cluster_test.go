@@ -92,23 +92,28 @@ func TestCluster_GoesOnWithoutItsLeader(t *testing.T) {
 			_, new := there[registration.Subject(b)]
 			return new && !still && len(there) == len(all)
 		})
-		// Who leads the cluster itself may still be asked for.
-		var findings []registration.Finding
-		patiently(t, "it can be verified", func() bool {
-			var err error
-			findings, err = f.Verify(t.Context(), false)
-			return err == nil
-		})
-		if len(findings) != 0 {
+		if findings := verified(t, f); len(findings) != 0 {
 			t.Errorf("without the leader: %v", findings)
 		}
 		c.start(t, leader)
 	}
 	patiently(t, "all replicas are in step again", func() bool { return c.inStep(t, js) })
 	patiently(t, "the feed is up", func() bool { return f.State().Up && f.State().Flaw == "" })
-	if findings, err := f.Verify(t.Context(), false); err != nil || len(findings) != 0 {
-		t.Errorf("at the end: %v, %v", findings, err)
+	if findings := verified(t, f); len(findings) != 0 {
+		t.Errorf("at the end: %v", findings)
 	}
+}
+
+// verified returns the findings of the first complete verification. It needs a new consumer, which the cluster cannot
+// serve during an election or on a server that has just returned.
+func verified(t *testing.T, f *registration.Feed) (findings []registration.Finding) {
+	t.Helper()
+	patiently(t, "it can be verified", func() bool {
+		var err error
+		findings, err = f.Verify(t.Context(), false)
+		return err == nil
+	})
+	return findings
 }
 
 // A stream that is to be made with more replicas than there are servers is made when there are.

@@ -130,7 +130,7 @@ func (s *managedFile) recover() (bool, error) {
 		return false, err
 	}
 	if !s.Unfinished {
-		return false, nil
+		return false, s.removeBackup() // left if the process was killed within finish
 	}
 	err := os.Rename(s.backup(), s.path)
 	if errors.Is(err, fs.ErrNotExist) { // no old file existed, or it was not replaced yet

@@ -36,6 +36,19 @@ func TestOnce_LeavesAnUnchangedFileAlone(t *testing.T) {
 	}
 }
 
+func TestOnce_RemovesTheOldTextOfAKilledRun(t *testing.T) {
+	k := keep(t, line)
+	want := k.good(3)
+	old := filepath.Join(k.dir, "."+filepath.Base(k.path)+".muster", ".before")
+	if err := os.WriteFile(old, []byte("old\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	k.good(3)
+	if _, err := os.Stat(old); err == nil || k.read() != want {
+		t.Errorf("the old text is left (%v), or the file has %q", err, k.read())
+	}
+}
+
 func TestOnce_KeepsModeOwnerAndLink(t *testing.T) {
 	k := keep(t, line)
 	real := filepath.Join(k.dir, "real.conf")

@@ -103,6 +103,10 @@ func TestFeed_OfTwoClustersOneGoesAway(t *testing.T) {
 	url := sharedNATS(t)
 	leaving, leavingUID, leave := sharing(t, url)
 	staying, stayingUID, _ := sharing(t, url)
+	eventually(t, "the stream was read to its end", func() bool { // answers are incomplete until then
+		found, err := staying.Registrations(t.Context(), muster.RegistrationFilter{}, false)
+		return err == nil && found.Complete
+	})
 	seen := watchFeed(t, staying)
 	const only, taken, both = "192.0.2.1", "192.0.2.2", "192.0.2.3"
 	for _, in := range []muster.RegisterInput{shareable(only, 10, 2*time.Second), shareable(taken, 20, time.Hour), shareable(both, 30, 2*time.Second)} {

@@ -1,12 +1,14 @@
 package nspawn_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -21,7 +23,13 @@ func (h *host) readOnly(t *testing.T) (writable func()) {
 		t.Fatal(err)
 	}
 	remount := func(flags uintptr) {
-		if err := unix.Mount("", h.state, "", unix.MS_REMOUNT|unix.MS_BIND|flags, ""); err != nil {
+		var err error = unix.EBUSY // while a supervisor has one of its records open for writing
+		for deadline := time.Now().Add(time.Minute); errors.Is(err, unix.EBUSY) && time.Now().Before(deadline); {
+			if err = unix.Mount("", h.state, "", unix.MS_REMOUNT|unix.MS_BIND|flags, ""); err != nil {
+				time.Sleep(10 * time.Millisecond)
+			}
+		}
+		if err != nil {
 			t.Error(err)
 		}
 	}

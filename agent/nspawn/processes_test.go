@@ -248,7 +248,11 @@ func TestProcess_Secret(t *testing.T) {
 	spec.Command = append(spec.Command, control)
 	spec.Env = map[string]string{"TOKEN": secret}
 	p := startProcess(t, d, spec)
-	environ, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", p.PID))
+	var environ []byte // empty for a moment while the shell executes sleep
+	var err error
+	for deadline := time.Now().Add(time.Minute); len(environ) == 0 && err == nil && time.Now().Before(deadline); {
+		environ, err = os.ReadFile(fmt.Sprintf("/proc/%d/environ", p.PID))
+	}
 	if err != nil || !strings.Contains(string(environ), "TOKEN="+secret) {
 		t.Errorf("the process has not got it: %q, %v", environ, err)
 	}

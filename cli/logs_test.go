@@ -13,7 +13,7 @@ func TestLogs_SaysWhatIsMissing(t *testing.T) {
 		`{"text": "", "place": "3-6", "generation": 3, "end": true}`,
 	}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		stream(t, w, r, "instanceLogs", pieces)
+		stream(w, r, "instanceLogs", pieces)
 	}))
 	defer s.Close()
 	code, out, said := run(map[string]string{"MUSTER_SERVER": s.URL, "MUSTER_KEY": someKey}, "logs", "-f", "i-1")

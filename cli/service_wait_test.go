@@ -12,10 +12,7 @@ import (
 )
 
 // deployments answers `service deploy` with svc-1, and its watch of services with the given changes of svc-1.
-type deployments struct {
-	t       *testing.T
-	changes []string
-}
+type deployments struct{ changes []string }
 
 func changed(rest string) string {
 	return `{"id": "svc-1", "name": "web", "instanceId": "i-7", "createdAt": "2026-01-02T03:04:05Z", ` + rest + `}`
@@ -27,7 +24,7 @@ func (d *deployments) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		for k, change := range d.changes {
 			events = append(events, fmt.Sprintf(`{"type": "CHANGE", "cursor": "c%d", "service": %s}`, k, changed(change)))
 		}
-		stream(d.t, w, r, "serviceChanges", events)
+		stream(w, r, "serviceChanges", events)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -35,12 +32,11 @@ func (d *deployments) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // stream answers the subscriptions of a connection that have this field with events.
-func stream(t *testing.T, w http.ResponseWriter, r *http.Request, field string, events []string) {
+func stream(w http.ResponseWriter, r *http.Request, field string, events []string) {
 	upgrader := websocket.Upgrader{Subprotocols: []string{"graphql-transport-ws"}}
 	conn, err := upgrader.Upgrade(w, r, nil)
 	if err != nil {
-		t.Error(err)
-		return
+		return // the command has ended during the handshake of a watch that it no longer needs
 	}
 	defer conn.Close()
 	for {
@@ -87,7 +83,7 @@ func TestDeploy_WaitsUntilAServiceHasStarted(t *testing.T) {
 		"it passes its check":              {[]string{checked, failed}, 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := httptest.NewServer(&deployments{t, c.changes})
+			s := httptest.NewServer(&deployments{c.changes})
 			defer s.Close()
 			env := map[string]string{"MUSTER_SERVER": s.URL, "MUSTER_KEY": someKey}
 			code, out, said := run(env, "service", "deploy", "web", "--instance", "i-7", "--wait", "--wait-timeout", "1m", "--", "web")

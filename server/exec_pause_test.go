@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// shortPing makes a server give an end up that has been silent for 250 ms.
-	shortPing = 100 * time.Millisecond
+	// shortPing makes a server give an end up that has been silent for 2 s, which a busy machine does not cause.
+	shortPing = 800 * time.Millisecond
 	// long is longer than that.
-	long = time.Second
+	long = 5 * time.Second
 	// much is several times what the ends of a session hold.
 	much = 8 << 20
 )

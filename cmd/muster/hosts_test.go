@@ -385,6 +385,9 @@ func sweepGroups(id string) {
 func sweepInstances() {
 	dead := map[string]bool{}
 	_ = filepath.WalkDir("/sys/fs/cgroup", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() && strings.HasPrefix(entry.Name(), "muster-fresh-") {
+			return fs.SkipDir // the tests in a fresh Debian have PIDs of another namespace, which look dead here
+		}
 		if err == nil && entry.IsDir() && strings.HasPrefix(entry.Name(), networkPrefix) {
 			pid, convErr := strconv.Atoi(strings.TrimPrefix(entry.Name(), networkPrefix))
 			if convErr == nil && syscall.Kill(pid, 0) != nil {

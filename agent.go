@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/imageref"
 )
 
 // HeartbeatInput is a heartbeat of a node.
@@ -108,6 +110,12 @@ type Assignment struct {
 	// Drain is the time for which services continue to run before the requested stop, restart or removal.
 	Drain    time.Duration
 	Services []*ServiceAssignment
+	// Entrypoint replaces that of an OCI image; see ImageConfig.Run.
+	Entrypoint []string
+	// Idle reports that the entrypoint of an OCI image must not run, because the instance was launched for a service.
+	Idle bool
+	// Capabilities lists capabilities in addition to those that its image gets.
+	Capabilities []string
 }
 
 // MaxMachineUsages is the maximum number of machines in a UsageInput.
@@ -176,6 +184,10 @@ type InstanceReportInput struct {
 	Volumes     []VolumeMount        `json:"volumes,omitempty"`
 	DiskLimitMB int                  `json:"diskLimitMb,omitempty"` // 0: none
 	Services    []ServiceReportInput `json:"services,omitempty"`
+	// CapabilityMask is the CapabilitySet.Mask of a running instance.
+	CapabilityMask string `json:"capabilityMask,omitempty"`
+	// AddedCapabilities lists the capabilities that its launch requested.
+	AddedCapabilities []string `json:"addedCapabilities,omitempty"`
 }
 
 func checkReports(reports []InstanceReportInput) error {
@@ -189,7 +201,9 @@ func checkReports(reports []InstanceReportInput) error {
 			CheckID("instances.id", string(m.ID)),
 			CheckText("instances.epoch", m.Epoch, MaxNameBytes),
 			CheckText("instances.addr", m.Addr, MaxNameBytes),
-			CheckText("instances.baseImage", m.BaseImage, MaxNameBytes),
+			CheckText("instances.baseImage", m.BaseImage, imageref.MaxBytes),
+			CheckText("instances.capabilityMask", m.CapabilityMask, MaxNameBytes),
+			checkCapabilities("instances.addedCapabilities", m.AddedCapabilities),
 			checkDigestIfAny("instances.imageDigest", m.ImageDigest),
 			CheckVolumeMounts("instances.volumes", m.Volumes),
 			CheckDiskLimit("instances.diskLimitMb", m.DiskLimitMB),

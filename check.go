@@ -15,6 +15,9 @@ const (
 	HTTPCheck CheckKind = "HTTP"
 	TCPCheck  CheckKind = "TCP"
 	TTLCheck  CheckKind = "TTL" // expects the service to call reportCheck within each interval
+	// HealthCheck runs a command like Docker's HEALTHCHECK: with the service's environment, and every exit code but 0
+	// is CRITICAL.
+	HealthCheck CheckKind = "HEALTHCHECK"
 )
 
 // CheckStatus is the result of a health check.
@@ -54,7 +57,7 @@ type Check struct {
 	Name string    `json:"name"`
 	Kind CheckKind `json:"kind"`
 
-	Command []string `json:"command,omitempty"` // EXEC
+	Command []string `json:"command,omitempty"` // EXEC, HEALTHCHECK
 
 	Port       int    `json:"port,omitempty"`       // HTTP, TCP; 0: the port of the service
 	Path       string `json:"path,omitempty"`       // HTTP; empty: /
@@ -68,6 +71,9 @@ type Check struct {
 	Tries        int           `json:"tries,omitempty"`        // attempts before a run fails; 0: 1
 	Pause        time.Duration `json:"pause,omitempty"`        // between two attempts
 	InitialDelay time.Duration `json:"initialDelay,omitempty"` // from the service's start to the first run
+
+	// StartPeriod is the time after InitialDelay in which failures do not count until a run passes; at least Interval.
+	StartPeriod time.Duration `json:"startPeriod,omitempty"`
 
 	// FailAfter and PassAfter are the numbers of consecutive runs that change the status from OK and back to OK; 0: 1.
 	FailAfter int `json:"failAfter,omitempty"`
@@ -102,7 +108,7 @@ func (c *Check) Validate(prefix string, servicePort int) error {
 
 func (c *Check) validateKind(prefix string, servicePort int) error {
 	switch c.Kind {
-	case ExecCheck:
+	case ExecCheck, HealthCheck:
 		if len(c.Command) == 0 {
 			return InvalidField(prefix+".command", "it is empty; give the command of the check %s", c.Name)
 		}
@@ -142,6 +148,8 @@ func (c *Check) validateTimes(prefix string) error {
 		return InvalidField(prefix+".pause", "%s is not between 0s and the interval, %s", d.Pause, d.Interval)
 	case d.InitialDelay < 0 || d.InitialDelay > MaxCheckInterval:
 		return InvalidField(prefix+".initialDelay", "%s is not between 0s and %s", d.InitialDelay, MaxCheckInterval)
+	case d.StartPeriod < 0 || d.StartPeriod > MaxCheckInterval:
+		return InvalidField(prefix+".startPeriod", "%s is not between 0s and %s", d.StartPeriod, MaxCheckInterval)
 	case c.FailAfter < 0 || d.FailAfter > MaxCheckThreshold:
 		return InvalidField(prefix+".failAfter", "%d is not between 1 and %d", c.FailAfter, MaxCheckThreshold)
 	case c.PassAfter < 0 || d.PassAfter > MaxCheckThreshold:

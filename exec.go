@@ -16,6 +16,7 @@ type ExecRequest struct {
 	Terminal bool     `json:"terminal"`
 	Rows     int      `json:"rows"`
 	Columns  int      `json:"columns"`
+	Tools    bool     `json:"tools,omitempty"` // add a busybox at the end of PATH
 }
 
 // maxTerminal is the maximum number of lines or columns of a terminal.

@@ -1,8 +1,14 @@
 package muster
 
+import (
+	"runtime"
+	"strings"
+)
+
 // The features that agents advertise in Node.Features. An agent ignores settings that it does not know, so a service
 // that needs a feature is placed only on nodes that have it.
 const (
+	FeatureOCIImages      = "oci-images"       // runs OCI images; knows capabilities, stop signals, HEALTHCHECK and exec's tools
 	FeatureRestartOnCheck = "restart-on-check" // applies RestartPolicy.OnCheck
 	FeatureServiceVolumes = "service-volumes"  // makes the user of a service the owner of its volumes
 	FeatureUploads        = "uploads"          // downloads the files of a service from the server
@@ -13,7 +19,23 @@ const MaxFeatures = 256
 
 // Features lists the features of the agents of this version, sorted.
 func Features() []string {
-	return []string{FeatureRestartOnCheck, FeatureServiceVolumes, FeatureUploads}
+	return []string{
+		architectureFeature + runtime.GOARCH,
+		FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureUploads,
+	}
+}
+
+// architectureFeature is the prefix of the feature that names the architecture of a node, as in arch-arm64.
+const architectureFeature = "arch-"
+
+// Architecture returns the node's architecture, such as amd64. It returns "" if its agent does not report it.
+func (n *Node) Architecture() string {
+	for _, feature := range n.Features {
+		if architecture, ok := strings.CutPrefix(feature, architectureFeature); ok {
+			return architecture
+		}
+	}
+	return ""
 }
 
 // checkFeatures accepts unknown names, because an agent can be newer than its server.

@@ -73,6 +73,8 @@ models:
     fields:
       ttl: {resolver: true}
       stale: {resolver: true}
+  LoginRegistryInput:
+    model: github.com/muster-cloud/muster.RegistryLogin
   PublishInput:
     model: github.com/muster-cloud/muster.Published
   CheckInput:

@@ -8,7 +8,8 @@ import (
 // Image is a base image that the server stores.
 type Image struct {
 	Name string `gorm:"column:name;primaryKey" json:"name"`
-	// Digest is the digest of the archive in its canonical form: "sha256:" and 64 hex digits.
+	// Digest is "sha256:" and 64 hex digits: of the index or manifest of an OCI image, or of the archive of a file tree
+	// in its canonical form.
 	Digest string `gorm:"column:digest" json:"digest"`
 	// Size is the size of the compressed archive in bytes.
 	Size int64 `gorm:"column:size" json:"size"`
@@ -20,6 +21,8 @@ type Image struct {
 	// Source is the origin of the import, for people.
 	Source     string    `gorm:"column:source" json:"source"`
 	ImportedAt time.Time `gorm:"column:imported_at" json:"importedAt"`
+	// OCI describes an OCI image; nil for a file tree.
+	OCI *OCIImage `gorm:"column:oci;serializer:json" json:"oci,omitempty"`
 	// Revision is the revision of the last change.
 	Revision int64 `gorm:"column:revision" json:"revision"`
 }
@@ -76,7 +79,7 @@ func (n *Node) HasImage(name, digest string) bool {
 		if digest == "" && ref == name {
 			return true
 		}
-		if _, short, ok := strings.Cut(ref, "@"); ok && digest != "" && short == ShortDigest(digest) {
+		if digest != "" && strings.HasSuffix(ref, "@"+ShortDigest(digest)) {
 			return true
 		}
 	}
@@ -85,11 +88,14 @@ func (n *Node) HasImage(name, digest string) bool {
 
 // checkImageRef accepts the results of ImageRef.
 func checkImageRef(field, s string) error {
-	name, digest, ok := strings.Cut(s, "@")
-	if ok && (len(digest) != shortDigest || strings.Trim(digest, "0123456789abcdef") != "") {
+	at := strings.LastIndexByte(s, '@')
+	if at < 0 {
+		return CheckName(field, s)
+	}
+	if digest := s[at+1:]; len(digest) != shortDigest || strings.Trim(digest, "0123456789abcdef") != "" {
 		return InvalidField(field, "%.100q has no digest of %d hex digits after the @", s, shortDigest)
 	}
-	return CheckName(field, name)
+	return CheckImageName(field, s[:at])
 }
 
 // ImageEdge is an image with its cursor.

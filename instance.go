@@ -68,6 +68,14 @@ type Instance struct {
 	Revision int64 `gorm:"column:revision" json:"revision"`
 	// ImageDigest is the digest of the image at the time of placement; empty for a local image of the node.
 	ImageDigest string `gorm:"column:image_digest" json:"imageDigest"`
+	// ImageArchitectures lists the architectures that its OCI image has on the server; nil for other images.
+	ImageArchitectures []string `gorm:"column:image_architectures;serializer:json" json:"imageArchitectures,omitempty"`
+	// Entrypoint replaces that of its OCI image; see ImageConfig.Run.
+	Entrypoint []string `gorm:"column:entrypoint;serializer:json" json:"entrypoint,omitempty"`
+	// AddedCapabilities lists the capabilities that its launch requested.
+	AddedCapabilities []string `gorm:"column:added_capabilities;serializer:json" json:"addedCapabilities,omitempty"`
+	// CapabilityMask is the CapabilitySet.Mask that its node reported.
+	CapabilityMask string `gorm:"column:capability_mask" json:"capabilityMask,omitempty"`
 	// PinnedNode is the node that the launch requested, if any.
 	PinnedNode NodeUID `gorm:"column:pinned_node" json:"pinnedNode"`
 	// Env can contain secrets. It is sent only to the node and is not in the change log.
@@ -240,8 +248,10 @@ type LaunchInstanceInput struct {
 	Queue        bool           `json:"queue"`
 	QueueTimeout *time.Duration `json:"queueTimeout,omitempty"`
 	RequestID    string         `json:"requestId"`
-	CPULimit     int            `json:"cpuLimit,omitempty"`   // percent of one core; 0: that of Type
-	MemLimitMB   int            `json:"memLimitMb,omitempty"` // 0: that of Type
+	CPULimit     int            `json:"cpuLimit,omitempty"`     // percent of one core; 0: that of Type
+	MemLimitMB   int            `json:"memLimitMb,omitempty"`   // 0: that of Type
+	Entrypoint   []string       `json:"entrypoint,omitempty"`   // see ImageConfig.Run
+	Capabilities []string       `json:"capabilities,omitempty"` // in addition to those that its image gets
 }
 
 // Validate refuses invalid settings.
@@ -261,7 +271,9 @@ func (in *LaunchInstanceInput) Validate() error {
 		return InvalidField("queueTimeout", "it has no effect without queue: true")
 	}
 	return first(
-		CheckName("image", in.Image),
+		CheckImageName("image", in.Image),
+		checkEntrypoint(in.Entrypoint),
+		checkCapabilities("capabilities", in.Capabilities),
 		checkCommand(in.Command),
 		checkEnv(in.Env),
 		CheckMap("labels", in.Labels),

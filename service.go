@@ -75,6 +75,8 @@ type Service struct {
 	NeverPublished bool `gorm:"column:never_published" json:"neverPublished,omitempty"`
 	// FixedPort reports that the node port was requested by number. Other node ports rest after the service is removed.
 	FixedPort bool `gorm:"column:fixed_port" json:"fixedPort,omitempty"`
+	// StopSignal is the signal that asks the process to end; empty: SIGTERM.
+	StopSignal string `gorm:"column:stop_signal" json:"stopSignal,omitempty"`
 	// Env can contain secrets. It is sent only to the node and is not in the change log.
 	Env Map `gorm:"column:env;serializer:json" json:"-"`
 }
@@ -238,6 +240,8 @@ type ServiceAssignment struct {
 	Publish   *Published
 	Checks    []Check
 	Restart   RestartPolicy
+	// StopSignal is the signal that asks the process to end; empty: SIGTERM.
+	StopSignal string
 	// Drain is how long the process continues to run before the requested stop, restart or removal.
 	Drain time.Duration
 	// MissingEnv lists the environment variables whose values the registry has lost. Only the running process has them.

@@ -36,6 +36,7 @@ type DeployServiceInput struct {
 	DiskLimitMB  int           `json:"diskLimitMb,omitempty"` // 0: none
 	Volumes      []VolumeMount `json:"volumes,omitempty"`
 	Labels       Map           `json:"labels,omitempty"`
+	Capabilities []string      `json:"capabilities,omitempty"`
 
 	Name               string             `json:"name"`
 	DeployURL          string             `json:"deployUrl,omitempty"`
@@ -53,10 +54,22 @@ type DeployServiceInput struct {
 	RequireReachable   bool               `json:"requireReachable,omitempty"`
 	DrainFor           *time.Duration     `json:"drainFor,omitempty"` // nil: DefaultDrainFor
 	RequestID          string             `json:"requestId,omitempty"`
+	Entrypoint         []string           `json:"entrypoint,omitempty"` // see ImageConfig.Run
+	StopSignal         string             `json:"stopSignal,omitempty"`
+	SkipImageCheck     bool               `json:"skipImageCheck,omitempty"` // ignore the health check of the image
 }
 
-// Validate refuses invalid settings.
+// Validate refuses invalid settings. It accepts an input without command, port or check if its image may have them;
+// WithImage checks the rest.
 func (in *DeployServiceInput) Validate() error {
+	if in.Image == "" || in.Image == DefaultImage || in.DeployURL != "" {
+		_, err := in.WithImage(nil)
+		return err
+	}
+	return first(checkEntrypoint(in.Entrypoint), in.withAnyImage().validate())
+}
+
+func (in *DeployServiceInput) validate() error {
 	if err := in.validatePlace(); err != nil {
 		return err
 	}
@@ -88,6 +101,7 @@ func (in *DeployServiceInput) Validate() error {
 	}
 	return first(
 		checkWords("command", in.Command),
+		checkSignalIfAny("stopSignal", in.StopSignal),
 		checkEnv(in.Env),
 		exposure{in.Name, in.Port, in.Publish, in.Checks, in.RegisterWhenStable, in.StableFor}.validate(),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
@@ -105,12 +119,16 @@ func (in *DeployServiceInput) validatePlace() error {
 	case in.InstanceID != nil && (sized || in.DiskLimitMB != 0 || len(in.Volumes) > 0 || len(in.Labels) > 0):
 		return InvalidField("instanceId", "limits of CPU, memory and disk, volumes and labels are for a new instance; "+
 			"omit them to deploy into %s", *in.InstanceID)
+	case in.InstanceID != nil && len(in.Capabilities) > 0:
+		return InvalidField("capabilities", "they are for a new instance; omit them to deploy into %s", *in.InstanceID)
 	case in.InstanceID != nil:
 		return CheckID("instanceId", string(*in.InstanceID))
 	}
 	launch := in.Launch()
 	return first(
 		launch.validateSize(),
+		CheckImageName("image", launch.Image),
+		checkCapabilities("capabilities", in.Capabilities),
 		CheckMap("nodeSelector", in.NodeSelector),
 		CheckMap("labels", in.Labels),
 		CheckVolumeMounts("volumes", in.Volumes),
@@ -131,6 +149,7 @@ func (in *DeployServiceInput) Launch() LaunchInstanceInput {
 		NodeID:       in.NodeID,
 		NodeSelector: in.NodeSelector,
 		Queue:        in.Queue,
+		Capabilities: in.Capabilities,
 	}
 	if in.Type != nil {
 		launch.Type = *in.Type

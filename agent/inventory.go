@@ -108,7 +108,7 @@ func (v *view) report(p *place, m driver.Status, doing step) muster.InstanceRepo
 		Generation: s.Generation,
 		Addr:       bare(s.Addr), CPULimit: s.CPUPercent, MemLimitMB: s.MemoryMB,
 		BaseImage: s.Image, ImageDigest: s.ImageDigest,
-		Volumes: s.Volumes, DiskLimitMB: s.DiskLimitMB,
+		Volumes: s.Volumes, DiskLimitMB: s.DiskLimitMB, AddedCapabilities: s.Capabilities,
 	}
 	if slices.Contains(v.former, diskOf(s.Machine)) {
 		r.Epoch = "" // assigned to another node, even if the epoch is the same
@@ -119,7 +119,7 @@ func (v *view) report(p *place, m driver.Status, doing step) muster.InstanceRepo
 	}
 	switch {
 	case m.State == driver.Running:
-		r.Status, r.PID = muster.Running, &m.PID
+		r.Status, r.PID, r.CapabilityMask = muster.Running, &m.PID, m.Capabilities.Mask()
 		if doing.machine == s.Machine && (doing.verb == stop || doing.verb == remove) {
 			r.Status = muster.Stopping
 		}

@@ -151,7 +151,7 @@ func (a *Agent) choose(machines []driver.Status, wasBusy map[string]step) (due m
 			}
 			continue
 		}
-		s := step{verb: v, machine: machine}
+		s := step{verb: v, machine: machine, graceful: p.stopsFirst(machine)}
 		if v == launch || v == relaunch {
 			s.wanted, s.subnet, s.epoch = p.wanted, a.state.desired.Subnet, a.state.desired.Epoch
 		}
@@ -247,6 +247,11 @@ func (a *Agent) do(ctx, working context.Context, s step) error {
 		}
 		return err
 	case remove:
+		if s.graceful {
+			if _, err := a.o.Driver.Stop(ctx, s.machine, a.o.Grace); err != nil && ctx.Err() != nil {
+				return err // after other errors, Remove kills it
+			}
+		}
 		removeCtx, cancel := context.WithTimeout(working, removeLimit)
 		defer cancel()
 		return a.o.Driver.Remove(removeCtx, s.machine)
@@ -301,6 +306,7 @@ func specOf(s step) (driver.Spec, error) {
 		Hostname: w.Name, Image: w.BaseImage, ImageDigest: w.ImageDigest,
 		Command: w.Command, Env: w.Env, CPUPercent: w.CPULimit, MemoryMB: w.MemLimitMB,
 		Volumes: w.Volumes, DiskLimitMB: w.DiskLimitMB,
+		Entrypoint: w.Entrypoint, Idle: w.Idle, Capabilities: w.Capabilities,
 	}
 	if spec.Hostname == "" {
 		spec.Hostname = string(w.ID)

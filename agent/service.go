@@ -95,6 +95,7 @@ func (a *Agent) run(ctx context.Context, request muster.ExecRequest) {
 	}
 	err := sessions.ServeExec(ctx, request.Session, func(ctx context.Context, streams client.ExecStreams) muster.ExecExited {
 		spec := driver.ExecSpec{Machine: request.Machine, Command: request.Command, Env: request.Env, User: request.User, Dir: request.Dir}
+		spec.Tools = request.Tools
 		if spec.User == "" {
 			spec.User = "0"
 		}

@@ -31,11 +31,12 @@ func (v verb) done() failpoint.Step   { return failpoint.Step(v + ":done") }
 
 // step is one action on one machine.
 type step struct {
-	verb    verb
-	machine string
-	wanted  *muster.Assignment // launch, relaunch: the assignment
-	subnet  string             // launch: the subnet of the instance's address
-	epoch   string             // launch: the epoch of the assignment
+	verb     verb
+	machine  string
+	wanted   *muster.Assignment // launch, relaunch: the assignment
+	subnet   string             // launch: the subnet of the instance's address
+	epoch    string             // launch: the epoch of the assignment
+	graceful bool               // remove: stop the machine first
 }
 
 // place has everything that shares a disk: the assignment of an instance, and its machines by rising generation.
@@ -183,6 +184,13 @@ func (p *place) drained(k marks, fetched time.Time) (machine *driver.Status, lef
 func (p *place) revives(m driver.Status) bool {
 	w := p.wanted
 	return w != nil && w.Machine == m.Spec.Machine && w.Desired == muster.WantRunning && !w.Ended
+}
+
+// stopsFirst reports whether a machine has to be stopped before it is removed.
+func (p *place) stopsFirst(machine string) bool {
+	return slices.ContainsFunc(p.machines, func(m driver.Status) bool {
+		return m.Spec.Machine == machine && m.State == driver.Running && m.Graceful
+	})
 }
 
 // lives reports whether at least one generation has not ended.

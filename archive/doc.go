@@ -7,6 +7,8 @@
 // An archive has one canonical form, and the digest of that form identifies the tree. Canonical writes it, and converts
 // its own output to the same form again. Entries keep their order; Pack sorts them.
 //
+// A layer of an OCI image is read by the more lenient rules that container runtimes apply; see CheckLayer.
+//
 // Access times, user names and extended attributes are dropped, except for security.capability and user.* (without
 // user.overlay.*). Absolute symbolic links are allowed, since Debian trees are full of them: they resolve inside the
 // instance, and this package never follows a link. Unpacking is not atomic; a caller that needs that has to provide it.

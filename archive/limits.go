@@ -124,3 +124,24 @@ func (r *ratio) Read(p []byte) (int, error) {
 	}
 	return n, err
 }
+
+// CheckSum applies the limits to the sum of an image's layers: bytes of their archives, bytes of their files, and
+// entries. The error is a *Refused.
+func (l Limits) CheckSum(size, unpacked int64, entries int) error {
+	l = l.WithDefaults()
+	exceeds := func(what string, limit int64, setting string) error {
+		const why = "has layers with more than %d %s together: leave out unneeded files%s"
+		return &Refused{Large: true, Why: fmt.Sprintf(why, limit, what, l.raise(setting))}
+	}
+	switch {
+	case size > l.Upload:
+		return exceeds("bytes", l.Upload, "upload")
+	case unpacked > l.Unpacked:
+		return exceeds("bytes of files", l.Unpacked, "size")
+	case entries > l.Entries:
+		return exceeds("entries", int64(l.Entries), "entries")
+	case l.bombs(unpacked, size):
+		return l.bomb()
+	}
+	return nil
+}

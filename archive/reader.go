@@ -27,7 +27,8 @@ type reader struct {
 	links  symlinks
 	sum    Summary
 
-	skipDevices bool // leave out devices that an instance would not see, instead of refusing them
+	skipDevices bool       // leave out devices that an instance would not see, instead of refusing them
+	layer       *whiteouts // nil: the archive is a whole tree, not a layer
 }
 
 // Summary describes an archive.
@@ -36,6 +37,8 @@ type Summary struct {
 	Unpacked int64  // bytes of all files together
 	Entries  int
 	Boot     bool // the tree has a systemd that can be booted
+	// Layout reports that the tree is no root file system, but an OCI layout or the result of docker save.
+	Layout bool
 }
 
 // open detects the compression of an archive. It also writes the decompressed bytes to copied, unless that is nil.
@@ -110,9 +113,10 @@ func (r *reader) next() (*tar.Header, error) {
 			if _, err := io.Copy(io.Discard, r.plain); err != nil {
 				return nil, r.blame(err)
 			}
-			if r.sum.Entries == 0 {
+			if r.sum.Entries == 0 && r.layer == nil {
 				return nil, &Refused{Why: "has no entries"}
 			}
+			r.sum.Layout = r.tree.isLayout()
 			return nil, io.EOF
 		case err != nil:
 			return nil, r.blame(err)
@@ -138,10 +142,16 @@ func (r *reader) blame(err error) error {
 
 // check returns an entry in its canonical form, or nil if it is left out, as the root directory is.
 func (r *reader) check(h *tar.Header) (entry *tar.Header, err error) {
+	if r.layer != nil {
+		relative(h)
+	}
 	r.links.resolve(h)
-	if r.skipDevices && r.tree.isHiddenDevice(h) {
+	switch {
+	case r.layer != nil:
+		entry, err = r.addToLayer(h)
+	case r.skipDevices && r.tree.isHiddenDevice(h):
 		err = r.tree.skip(h)
-	} else {
+	default:
 		entry, err = r.tree.add(h)
 	}
 	if err != nil {

@@ -22,6 +22,10 @@ import (
 // canonical form. A *Refused error means that the archive is invalid or too large. After an error, files that were
 // already extracted remain.
 func Unpack(ctx context.Context, dir string, from io.Reader, limits Limits) (Summary, error) {
+	return unpack(ctx, dir, from, limits, nil)
+}
+
+func unpack(ctx context.Context, dir string, from io.Reader, limits Limits, layer *whiteouts) (Summary, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return Summary{}, err
@@ -33,6 +37,7 @@ func Unpack(ctx context.Context, dir string, from io.Reader, limits Limits) (Sum
 		return Summary{}, err
 	}
 	defer r.close()
+	r.layer = layer
 	u := unpacking{reader: r, root: root, owners: os.Geteuid() == 0}
 	for {
 		entry, err := r.next()
@@ -48,6 +53,9 @@ func Unpack(ctx context.Context, dir string, from io.Reader, limits Limits) (Sum
 		if err != nil {
 			return Summary{}, err
 		}
+	}
+	if err := u.markDeleted(); err != nil {
+		return Summary{}, err
 	}
 	if err := u.finish(); err != nil {
 		return Summary{}, err
@@ -68,6 +76,11 @@ func (u *unpacking) make(e *tar.Header) error {
 	name := strings.TrimSuffix(e.Name, "/")
 	if parent := path.Dir(name); parent != "." {
 		if err := u.root.MkdirAll(parent, 0o755); err != nil {
+			return err
+		}
+	}
+	if u.layer != nil && u.layer.replaces {
+		if err := u.root.Remove(name); err != nil {
 			return err
 		}
 	}
@@ -126,8 +139,22 @@ func (u *unpacking) stamp(name string, at time.Time) error { return u.root.Chtim
 
 // finish sets the modes and times of directories, the innermost first.
 func (u *unpacking) finish() error {
+	for name, kind := range u.tree {
+		if kind != implied || u.layer == nil {
+			continue
+		}
+		// Regardless of the umask. A directory with only devices was not created.
+		if err := chmodDir(u.root, name, 0o755); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	done := map[string]bool{} // a layer may list a directory twice, and the last entry counts
 	for _, e := range slices.Backward(u.dirs) {
 		name := strings.TrimSuffix(e.Name, "/")
+		if done[name] {
+			continue
+		}
+		done[name] = true
 		if err := chmodDir(u.root, name, mode(e.Mode)); err != nil {
 			return err
 		}

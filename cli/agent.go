@@ -46,6 +46,7 @@ type agentFlags struct {
 	publishAt                                     string   // default address of node ports; empty: all addresses
 	hostPaths                                     []string // paths on this machine that instances may mount
 	join                                          string
+	dropped                                       muster.CapabilitySet
 	// receives a value when the server to join does not answer
 	waiting     chan<- struct{}
 	credentials *agent.Credentials // nil: the node has not joined
@@ -117,6 +118,8 @@ func nodeFlags(f *pflag.FlagSet, flags *agentFlags) {
 		"memory for instances, such as 8G; a number alone means MiB; 0: 90 % of this machine's")
 	f.StringToStringVar(&flags.labels, "label", nil, "labels `KEY=VALUE` of this node, separated by commas")
 	launcherFlags(f, flags)
+	f.Var(capabilitiesValue{&flags.dropped}, "drop-capability",
+		"Linux capability that no instance started from now on gets, a `NAME` such as SYS_ADMIN; may be repeated")
 	f.StringSliceVar(&flags.hostPaths, "allow-host-path", nil,
 		"`PATH` on this machine that instances may use as a volume, subdirectories included; may be repeated")
 	f.DurationVar(&flags.grace, "stop-grace", 10*time.Second, "time that a stopping instance gets before it is killed")

@@ -14,7 +14,7 @@ import (
 func readCheck(text string) (muster.Check, error) {
 	var c muster.Check
 	err := readKeyValues("--check", text, []keySetter{
-		{"kind", wordKey(&c.Kind, muster.HTTPCheck, muster.TCPCheck, muster.ExecCheck, muster.TTLCheck)},
+		{"kind", wordKey(&c.Kind, muster.HTTPCheck, muster.TCPCheck, muster.ExecCheck, muster.TTLCheck, muster.HealthCheck)},
 		{"name", textKey(&c.Name)},
 		{"command", func(value string) (err error) {
 			if value == bareValue {
@@ -34,6 +34,7 @@ func readCheck(text string) (muster.Check, error) {
 		{"tries", numberKey(&c.Tries)},
 		{"pause", delayKey(&c.Pause)},
 		{"initial-delay", delayKey(&c.InitialDelay)},
+		{"start-period", delayKey(&c.StartPeriod)},
 		{"fail-after", numberKey(&c.FailAfter)},
 		{"pass-after", numberKey(&c.PassAfter)},
 	}, nil)

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
 )
 
 const deployLong = `Deploy a service into an instance. Its files come from --url, or from this machine with
@@ -22,14 +23,19 @@ restarts it as --restart says. --instance names an existing instance. --type, or
 and --memory, launch a new instance for the service; it is terminated when the service
 is removed, and its volumes remain.
 
+Without --url and --upload, the service runs the entrypoint of an OCI --image, which the
+server pulls if it lacks it. The image also has the defaults of the command, --user,
+--dir, --port, --stop-signal and --check.
+
 --check KEY=VALUE,… adds a health check. Separate the keys with commas or blanks, and
 quote values that contain them:
   kind=http    path=/ port= tls status= body= skip-verify
   kind=tcp     port=
   kind=exec    command="/bin/check -w 10", run in the instance; exit codes 0 to 3 as for Nagios plugins
+  kind=healthcheck  command=…, as in Docker: with the service's variables; only exit code 0 is OK
   kind=ttl     reported by the service itself, with muster service check
-All kinds have name= interval=10s timeout=5s tries=1 pause= initial-delay= fail-after=1
-pass-after=1.
+All kinds have name= interval=10s timeout=5s tries=1 pause= initial-delay= start-period=
+fail-after=1 pass-after=1.
 
 --register KEY=VALUE,… publishes an entry in the discovery feed while the service is
 healthy, with the keys cluster= protocol= service= address= port= priority= ttl=
@@ -42,6 +48,7 @@ entries, volumes, labels and variables are added to those in the file.`
 
 const deployExamples = `  muster service deploy web --type NANO --url https://example.org/web.tar.gz --sha256 9f86d0… \
     --port 8080 --publish any --check 'kind=http path=/healthz interval=5s' --wait -- ./web -listen :8080
+  muster service deploy site --type SMALL --image nginx --publish any --wait
   muster service deploy files --instance i-7 --port 80 --publish 30080 -- httpd -f -p 80 -h /srv
   DB_PASSWORD=… muster service deploy api --instance i-7 --env DB_PASSWORD --env-file api.env -- /opt/api
   muster service deploy shop --cpus 1.5 --memory 3G --volume shop:/data --upload ./build -- ./shop
@@ -163,6 +170,9 @@ type deployFlags struct {
 	onCheck       bool
 	attempts      int
 	window, drain time.Duration
+
+	stopSignal     string
+	skipImageCheck bool
 }
 
 func (a *app) serviceDeployCommand() *cobra.Command {
@@ -187,7 +197,9 @@ func (a *app) serviceDeployCommand() *cobra.Command {
 					return err
 				}
 			}
-			service, err := api.DeployService(c.Context(), input)
+			service, err := withImage(c.Context(), a, api, input.Image, func() (*client.Service, error) {
+				return api.DeployService(c.Context(), input)
+			})
 			if err != nil {
 				return d.origin.explain(err)
 			}
@@ -200,14 +212,15 @@ func (a *app) serviceDeployCommand() *cobra.Command {
 
 func (d *deployFlags) declare(f *pflag.FlagSet) {
 	d.launch.declare(f)
-	f.StringVar(&d.launch.image, "image", "", "`IMAGE` of the new instance; if unset, minimal")
+	f.StringVar(&d.launch.image, "image", "",
+		"`IMAGE` of the new instance: a name, or a reference such as nginx:1.27; if unset, minimal")
 	f.StringVar(&d.url, "url", "",
 		"`URL` of the service's files: http, https or file; a tar, tar.gz or tar.zst archive, or one executable")
 	f.StringVar(&d.upload, "upload", "",
 		"`FILE` or directory with the service's files, which is sent to the server; -: standard input")
 	f.StringVar(&d.sha256, "sha256", "", "expected SHA-256 `CHECKSUM` of the file at --url or --upload")
 	d.env.declare(f, "e")
-	f.StringVar(&d.user, "user", "", "`USER` to run as, with an optional :GROUP; if unset, an unprivileged user")
+	f.StringVar(&d.user, "user", "", "`USER` to run as, with an optional :GROUP; if unset, the image's, or an unprivileged one")
 	f.StringVar(&d.dir, "dir", "",
 		"absolute `PATH` of the working directory in the instance; if unset, the directory of the service's files")
 	f.StringVar(&d.restart, "restart", "",
@@ -219,6 +232,8 @@ func (d *deployFlags) declare(f *pflag.FlagSet) {
 		"also restart the service when a health check stays CRITICAL, within --restart-attempts")
 	f.DurationVar(&d.drain, "drain-for", 0,
 		"time that the service continues to run after its entries were removed, before it is stopped; if unset, 5s")
+	f.StringVar(&d.stopSignal, "stop-signal", "", "`SIGNAL` that asks the service to end; if unset, the image's, or TERM")
+	f.BoolVar(&d.skipImageCheck, "skip-image-check", false, "ignore the health check of the image")
 	d.exposeFlags.declare(f)
 }
 
@@ -283,8 +298,10 @@ func (d *deployFlags) input(a *app, f *pflag.FlagSet, name string, command []str
 
 // program sets the files, the user and the directory.
 func (d *deployFlags) program(in *muster.DeployServiceInput) {
+	in.SkipImageCheck = in.SkipImageCheck || d.skipImageCheck
 	for to, text := range map[*string]string{
 		&in.DeployURL: d.url, &in.SHA256: d.sha256, &in.User: d.user, &in.Dir: d.dir,
+		&in.StopSignal: d.stopSignal,
 	} {
 		if text != "" {
 			*to = text

@@ -32,12 +32,14 @@ const execExamples = `  muster exec i-7 -- sh
   muster exec i-7 -u nobody -w /srv -e DB_PASSWORD -- ./migrate
   tar c . | muster exec i-7 -- tar x -C /srv
   muster exec i-7 -it -- top
+  muster exec i-7 --tools -- sh
   muster exec bakery -- ./migrate`
 
 type execFlags struct {
 	user, dir  string
 	env        environment
 	stdin, tty bool
+	tools      bool
 }
 
 func (a *app) execCommand() *cobra.Command {
@@ -55,6 +57,7 @@ func (a *app) execCommand() *cobra.Command {
 				return err
 			}
 			request := muster.ExecRequest{Command: command, Env: env, User: e.user, Dir: e.dir, Terminal: e.tty}
+			request.Tools = e.tools
 			if !c.Flags().Changed("tty") {
 				request.Terminal = e.stdin && isTerminal(a.std.In) && isTerminal(a.std.Out)
 			}
@@ -72,6 +75,7 @@ func (a *app) execCommand() *cobra.Command {
 	f.BoolVarP(&e.stdin, "stdin", "i", true, "pass standard input to the command")
 	f.BoolVarP(&e.tty, "tty", "t", false,
 		"give the command a terminal; if unset, it gets one when this command has one")
+	f.BoolVar(&e.tools, "tools", false, "add the node's busybox at the end of PATH, for an image without a shell")
 	e.env.declare(f, "e")
 	return c
 }

@@ -20,7 +20,9 @@ const defaultStateDir = "/var/lib/muster"
 
 func (a *app) imageCommand() *cobra.Command {
 	return group("image", "Images: root file systems for instances",
-		a.imageImportCommand(), a.imageListCommand(), a.imageRemoveCommand(), a.buildMinimalCommand())
+		a.imagePullCommand(), a.imageImportCommand(), a.imageBuildCommand(), a.imageListCommand(), a.imageShowCommand(),
+		a.imageRemoveCommand(), a.imageLoginCommand(), a.imageLoginsCommand(), a.imageLogoutCommand(),
+		a.buildMinimalCommand())
 }
 
 // archiveFlags declares the limits for images, which server and agent share.
@@ -42,6 +44,7 @@ func stateDirFlag(c *cobra.Command, dir *string) {
 }
 
 const imageListLong = `List the images on the server. Every node can run them and downloads them when needed.
+SHARED is the part of SIZE that other images have too; removing an image frees OWN.
 With --local, list the images in this machine's state directory instead.`
 
 func (a *app) imageListCommand() *cobra.Command {
@@ -74,14 +77,10 @@ func (a *app) imageListCommand() *cobra.Command {
 
 func printImages(w io.Writer, images []*client.Image) {
 	t := &table{}
-	t.add("NAME", "DIGEST", "SIZE", "UNPACKED", "BOOTS", "IMPORTED", "SOURCE")
+	t.add("NAME", "DIGEST", "SIZE", "SHARED", "OWN", "UNPACKED", "BOOTS", "IMPORTED", "SOURCE")
 	for _, i := range images {
-		boots := "no"
-		if i.Boot {
-			boots = "yes"
-		}
-		t.add(i.Name, shortDigest(i.Digest), size(i.Size), size(i.UnpackedSize),
-			boots, i.ImportedAt.Format(time.RFC3339), i.Source)
+		t.add(i.Name, shortDigest(i.Digest), size(i.Size), size(i.SharedSize), size(i.Size-i.SharedSize),
+			size(i.UnpackedSize), yesOrNo(i.Boot), i.ImportedAt.Format(time.RFC3339), i.Source)
 	}
 	t.print(w)
 }

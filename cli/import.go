@@ -26,10 +26,14 @@ const imageImportLong = `Import an image to the server. The source is a tar file
 or zstd), a directory with a root file system, the URL of a tar file, which this command
 downloads, or - for a tar file on standard input.
 
+Its content may be a file tree, as of docker export, or an image with layers and its
+configuration: the result of docker save, or an OCI layout.
+
 If the name exists already, it refers to the new image from now on. Existing instances
 keep the old one.`
 
 const imageImportExamples = `  muster image import debian ./debian.tar.zst
+  docker save shop | muster image import shop -
   muster image import debian /srv/trees/bookworm
   muster image import web https://images.example/web.tar.gz --sha256 9f86d0818…`
 
@@ -47,25 +51,39 @@ func (a *app) imageImportCommand() *cobra.Command {
 					return err
 				}
 			}
-			return a.importImage(c.Context(), args[0], args[1], digest)
+			return a.importImage(c.Context(), imageImport{args[0], args[1], sourceOf(args[1]), digest})
 		},
 	}
 	c.Flags().StringVar(&digest, "sha256", "", "expected SHA-256 `DIGEST` of the tar file")
 	return c
 }
 
-func (a *app) importImage(ctx context.Context, name, from, digest string) error {
+// imageImport names an image, its archive or directory, the source to show, and the expected digest if any.
+type imageImport struct{ name, from, source, digest string }
+
+func (a *app) importImage(ctx context.Context, in imageImport) error {
 	api, err := a.connect()
 	if err != nil {
 		return err
 	}
-	body, err := a.openImage(ctx, from, digest)
+	body, err := a.openImage(ctx, in.from, in.digest)
 	if err != nil {
 		return err
 	}
-	image, err := api.ImportImage(ctx, name, sourceOf(from), body)
+	if in.from != "-" && in.digest == "" {
+		if stored := storedFiles(ctx, api, in.from); len(stored) > 0 {
+			a.say("the server already has %s", counted(len(stored), "layer"))
+			if body, err = withoutLayers(body, stored); err != nil {
+				return err
+			}
+		}
+	}
+	image, err := api.ImportImage(ctx, in.name, in.source, body)
 	if err := errors.Join(err, body.Close()); err != nil {
 		return err
+	}
+	if listed, err := api.Image(ctx, in.name); err == nil && listed.Digest == image.Digest {
+		image = listed // has the shared size
 	}
 	return a.write(image, func(w io.Writer) { printImages(w, []*client.Image{image}) })
 }

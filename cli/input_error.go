@@ -55,6 +55,7 @@ func flagOfField(field string) (flag, below string) {
 	flags := map[string]string{
 		"name": "NAME", "command": "COMMAND", "instanceId": "--instance", "requestId": "--request-id",
 		"type": "--type", "cpuLimit": "--cpus", "memLimitMb": "--memory", "diskLimitMb": "--disk",
+		"entrypoint": "--entrypoint", "capabilities": "--capability", "stopSignal": "--stop-signal",
 		"image": "--image", "volumes": "--volume", "labels": "--label",
 		"nodeId": "--node", "nodeSelector": "--selector", "queueTimeout": "--queue-timeout",
 		"deployUrl": "--url", "sha256": "--sha256", "env": "--env", "user": "--user", "dir": "--dir",

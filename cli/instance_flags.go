@@ -18,6 +18,8 @@ type instanceFlags struct {
 	volumes           []string
 	labels, selector  map[string]string
 	queue             bool
+	entrypoint        string
+	capabilities      []string
 }
 
 // declare adds all flags except --image, whose default differs between the commands.
@@ -36,6 +38,20 @@ func (n *instanceFlags) declare(f *pflag.FlagSet) {
 	f.StringToStringVar(&n.selector, "selector", nil, "label `KEY=VALUE` that the node must have; may be repeated")
 	f.StringVar(&n.node, "node", "", "`NODE` to launch the instance on, by id or uid")
 	f.BoolVar(&n.queue, "queue", false, "if no node has room, wait for one instead of failing")
+	f.StringVar(&n.entrypoint, "entrypoint", "", "`PROGRAM` that replaces the image's entrypoint and command; '': none")
+	f.StringSliceVar(&n.capabilities, "capability", nil,
+		"Linux capability to add to the new instance, a `NAME` such as NET_ADMIN; may be repeated")
+}
+
+// entrypointOr returns the entrypoint of the flag, else that of the file.
+func (n *instanceFlags) entrypointOr(f *pflag.FlagSet, inFile []string) []string {
+	if f.Changed("entrypoint") {
+		return []string{n.entrypoint}
+	}
+	if inFile != nil && len(inFile) == 0 { // none, as in Compose
+		return []string{""}
+	}
+	return inFile
 }
 
 // onto applies the flags to an input, which is empty or comes from a file.
@@ -55,6 +71,7 @@ func (n *instanceFlags) onto(f *pflag.FlagSet, in *muster.LaunchInstanceInput) e
 	}
 	in.NodeID = cmp.Or(given(n.node), in.NodeID)
 	in.Labels = overlaid(in.Labels, n.labels)
+	in.Capabilities = slices.Concat(in.Capabilities, n.capabilities)
 	volumes, err := volumeMounts(n.volumes)
 	in.Volumes = slices.Concat(in.Volumes, volumes)
 	return err
@@ -72,6 +89,7 @@ func (n *instanceFlags) ontoService(f *pflag.FlagSet, in *muster.DeployServiceIn
 	in.Image = cmp.Or(n.image, in.Image)
 	in.CPULimit, in.MemLimitMB, in.DiskLimitMB = launch.CPULimit, launch.MemLimitMB, launch.DiskLimitMB
 	in.Volumes, in.Labels = launch.Volumes, launch.Labels
+	in.Capabilities, in.Entrypoint = launch.Capabilities, n.entrypointOr(f, in.Entrypoint)
 	in.NodeID, in.NodeSelector, in.Queue = launch.NodeID, launch.NodeSelector, launch.Queue
 	switch {
 	case in.InstanceID != nil:
@@ -89,6 +107,7 @@ func (n *instanceFlags) refuseForExisting() error {
 		"--type": n.size != "", "--cpus": n.cpu != 0, "--memory": n.memory != 0, "--disk": n.disk != 0,
 		"--image": n.image != "", "--volume": len(n.volumes) > 0, "--label": len(n.labels) > 0,
 		"--node": n.node != "", "--selector": len(n.selector) > 0, "--queue": n.queue,
+		"--capability": len(n.capabilities) > 0,
 	}
 	maps.DeleteFunc(used, func(_ string, set bool) bool { return !set })
 	if len(used) == 0 {

@@ -9,16 +9,21 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
 )
 
 const launchLong = `Launch an instance on a node with enough free resources. Its size is a --type, or --cpus
 and --memory. With a type, these two replace its limits.
+
+The server pulls an --image that it lacks. The instance runs the entrypoint and command of
+such an image; a command after -- replaces the image's command.
 
 --file reads the settings from YAML, with the field names of LaunchInstanceInput in the
 GraphQL schema, and with cpus, memory and disk as the flags take them. Flags override the
 file; volumes, labels and variables are added to those in the file.`
 
 const launchExamples = `  muster instance launch --type NANO --wait
+  muster instance launch --type SMALL --image nginx --wait
   muster instance launch --type SMALL --name web --env MODE=test --wait -- httpd -f -p 8080
   muster instance launch --type SMALL --volume data:/var/lib/app --volume /srv/shared:/shared:ro
   muster instance launch --type LARGE --selector zone=a --queue --queue-timeout 10m
@@ -53,7 +58,9 @@ func (a *app) launchCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			instance, err := api.LaunchInstance(c.Context(), input)
+			instance, err := withImage(c.Context(), a, api, input.Image, func() (*client.Instance, error) {
+				return api.LaunchInstance(c.Context(), input)
+			})
 			if err != nil {
 				return l.origin.explain(err)
 			}
@@ -63,7 +70,7 @@ func (a *app) launchCommand() *cobra.Command {
 	f := c.Flags()
 	l.instance.declare(f)
 	f.StringVar(&l.name, "name", "", "`NAME` of the instance; if unset, its id")
-	f.StringVar(&l.instance.image, "image", muster.DefaultImage, "`IMAGE` for the root file system")
+	f.StringVar(&l.instance.image, "image", muster.DefaultImage, "`IMAGE` to run: a name, or a reference such as nginx:1.27")
 	l.env.declare(f, "")
 	f.StringVarP(&l.file, "file", "f", "", "`FILE` with the whole description, as YAML; -: standard input")
 	f.DurationVar(&l.queueTimeout, "queue-timeout", 0, "with --queue: maximum time to wait for a node")
@@ -92,6 +99,7 @@ func (l *launchFlags) input(a *app, f *pflag.FlagSet, command []string) (in must
 	if err != nil {
 		return in, err
 	}
+	in.Entrypoint = l.instance.entrypointOr(f, in.Entrypoint)
 	in.Name, in.Env = cmp.Or(l.name, in.Name), overlaid(in.Env, env)
 	if l.file == "" || f.Changed("image") || !l.origin.file.Has("image") {
 		in.Image = l.instance.image

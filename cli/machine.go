@@ -16,7 +16,8 @@ func (f *agentFlags) machines(log *slog.Logger) *nspawn.Driver {
 	return nspawn.New(nspawn.Options{
 		StateDir: f.stateDir, CgroupPrefix: f.cgroupPrefix,
 		Launcher: nspawn.Launcher(f.launcher), ResolvConf: f.resolvConf, Logger: log,
-		HostPaths: f.hostPaths, Reached: failpoint.FromEnvironment(), Environ: failpoint.Environ(),
+		DropCapabilities: f.dropped,
+		HostPaths:        f.hostPaths, Reached: failpoint.FromEnvironment(), Environ: failpoint.Environ(),
 	})
 }
 

@@ -78,6 +78,8 @@ func serverFlags(f *pflag.FlagSet, o *server.Options) {
 		"`ORIGINS` of other web pages that may call the API, separated by commas")
 	f.IntVar(&o.MaxConnections, "max-connections", o.MaxConnections,
 		"maximum number of open connections; further ones are refused")
+	f.StringVar(&o.DefaultRegistry, "default-registry", "docker.io",
+		"`REGISTRY` of images whose reference names none, such as nginx; none: they are not pulled")
 	livenessFlags(f, o)
 	f.Var(&prefixValue{&o.InstanceNetwork}, "instance-network", "`NETWORK` of the instances; each node gets a /24 of it")
 	f.DurationVar(&o.AddressRest, "address-rest", o.AddressRest,

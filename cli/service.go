@@ -215,6 +215,7 @@ func (a *app) printService(w io.Writer, s *client.Service) {
 		"desired", string(s.Desired), "instance", instanceOf(s), "node", hostOf(s), "runs by", announcedText(s.Announced),
 		"port", positive(s.Port), "published at", publishedAt(s),
 		"files from", s.DeployURL, "sha256", s.SHA256, "command", words(s.Command), "environment", strings.Join(s.EnvNames, ", "),
+		"stop signal", s.StopSignal,
 		"user", s.User, "directory", s.Dir, "restart", restartText(s), "restarts", strconv.Itoa(s.Restarts),
 		"generation", strconv.FormatInt(s.Generation, 10), "pid", number(s.PID), "exit code", number(s.ExitCode),
 		"registers", registrationTexts(s.RegisterWhenStable), "not registered because", s.NotRegisteredBecause,
@@ -306,8 +307,8 @@ func checkText(c muster.Check, servicePort int) string {
 		return fmt.Sprintf("%s :%d%s", scheme, port, c.Path)
 	case muster.TCPCheck:
 		return fmt.Sprintf("tcp :%d", port)
-	case muster.ExecCheck:
-		return "exec " + words(c.Command)
+	case muster.ExecCheck, muster.HealthCheck:
+		return strings.ToLower(string(c.Kind)) + " " + words(c.Command)
 	}
 	return strings.ToLower(string(c.Kind))
 }

@@ -128,8 +128,9 @@ func inputFileRules() map[string]yamlfile.Field {
 		"publish.port":     {Example: "30080"},
 		"publish.protocol": yamlfile.Enum(muster.TCP, muster.UDP),
 
-		"checks.name":      {Example: "web", NonZero: true},
-		"checks.kind":      yamlfile.Enum(muster.HTTPCheck, muster.TCPCheck, muster.ExecCheck, muster.TTLCheck),
+		"checks.name": {Example: "web", NonZero: true},
+		"checks.kind": yamlfile.Enum(
+			muster.HTTPCheck, muster.TCPCheck, muster.ExecCheck, muster.TTLCheck, muster.HealthCheck),
 		"checks.port":      {Example: "8080"},
 		"checks.status":    {Example: "200"},
 		"checks.interval":  {Example: "10s", NonZero: true},

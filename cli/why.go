@@ -33,6 +33,8 @@ type answer struct {
 	Because []string        `json:"because"`
 	Advice  []string        `json:"advice"`
 	Changes []client.Change `json:"changes"` // newest first
+
+	runsIn muster.InstanceID // the instance, or that of the service
 }
 
 func (w *answer) because(format string, args ...any) {
@@ -89,6 +91,9 @@ func why(ctx context.Context, api *client.Client, id string) (*answer, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if w.runsIn != "" {
+		w.itsImage(ctx, api, w.runsIn)
 	}
 	changes, err := api.NewestChanges(ctx, id, whyChanges)
 	w.Changes = append(w.Changes, changes...)

@@ -19,7 +19,7 @@ func (w *answer) instance(ctx context.Context, api *client.Client) error {
 	if err != nil {
 		return err
 	}
-	w.Kind = "instance"
+	w.Kind, w.runsIn = "instance", i.ID
 	w.Summary = fmt.Sprintf("instance %s is %s", i.ID, i.Status)
 	if i.Name != string(i.ID) {
 		w.Summary = fmt.Sprintf("instance %s (%s) is %s", i.ID, i.Name, i.Status)

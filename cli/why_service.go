@@ -16,7 +16,7 @@ func (w *answer) service(ctx context.Context, api *client.Client) error {
 	if err != nil {
 		return err
 	}
-	w.Kind = "service"
+	w.Kind, w.runsIn = "service", s.InstanceID
 	w.Summary = fmt.Sprintf("service %s (%s) is %s in %s", s.ID, s.Name, serviceState(s), s.InstanceID)
 	if s.Node != nil {
 		w.Summary += " on " + string(s.Node.ID)

@@ -66,11 +66,12 @@ func lacksField(err error) bool {
 	return muster.CodeOf(err) == muster.Invalid && strings.Contains(err.Error(), "unknown field")
 }
 
-// withoutNewFields returns reports without the fields that older servers refuse: names and records of services.
+// withoutNewFields returns reports without the fields that older servers refuse: names, capabilities, and records of
+// services.
 func withoutNewFields(reports []muster.InstanceReportInput) []muster.InstanceReportInput {
 	out := slices.Clone(reports)
 	for i := range out {
-		out[i].Name = ""
+		out[i].Name, out[i].CapabilityMask, out[i].AddedCapabilities = "", "", nil
 		out[i].Services = slices.Clone(out[i].Services)
 		for k := range out[i].Services {
 			out[i].Services[k].Record = ""

@@ -193,7 +193,7 @@ func repeat[T any](ctx context.Context, c *Client, do call[T]) (*T, error) {
 	var last error
 	answer, err := backoff.Retry(ctx, func() (*T, error) {
 		answer, err := once(ctx, c, do)
-		if last = err; err != nil && muster.CodeOf(err) != muster.Unavailable {
+		if last = err; err != nil && (muster.CodeOf(err) != muster.Unavailable || isOfPull(err)) {
 			return nil, backoff.Permanent(err)
 		}
 		return answer, err

@@ -151,3 +151,9 @@ bindings:
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalCreateJoinTokenInput
   AuditFilter:
     type: github.com/muster-cloud/muster.AuditFilter
+  ImagePort:
+    type: github.com/muster-cloud/muster.ImagePort
+  ImageTag:
+    type: github.com/muster-cloud/muster.ImageTag
+  LoginRegistryInput:
+    type: github.com/muster-cloud/muster.RegistryLogin

@@ -8,7 +8,7 @@ import (
 )
 
 func (r *queryResolver) Image(_ context.Context, name string) (*muster.Image, error) {
-	if err := muster.CheckName("name", name); err != nil {
+	if err := muster.CheckImageName("name", name); err != nil {
 		return nil, err
 	}
 	return r.registry.Image(name), nil
@@ -24,4 +24,57 @@ func (r *mutationResolver) RemoveImage(ctx context.Context, input generated.Remo
 		return nil, err
 	}
 	return &generated.RemoveImagePayload{Image: i, UsedBy: usedBy, Revision: revision}, nil
+}
+
+func (r *Resolver) Image() generated.ImageResolver { return &imageResolver{r} }
+
+type imageResolver struct{ *Resolver }
+
+func (r *imageResolver) SharedSize(_ context.Context, i *muster.Image) (int64, error) {
+	return r.registry.SharedSize(i), nil
+}
+
+func (r *queryResolver) ImageTag(ctx context.Context, name string) (*muster.ImageTag, error) {
+	if err := muster.CheckImageName("name", name); err != nil {
+		return nil, err
+	}
+	return r.registry.ImageTag(ctx, name), nil
+}
+
+func (r *queryResolver) StoredLayers(ctx context.Context, digests []string) ([]string, error) {
+	return r.registry.StoredLayers(ctx, digests)
+}
+
+func (r *queryResolver) RegistryLogins(ctx context.Context) ([]*muster.RegistryLogin, error) {
+	return r.registry.RegistryLogins(ctx)
+}
+
+func (r *mutationResolver) PullImage(
+	ctx context.Context, input muster.PullImageInput,
+) (*generated.PullImagePayload, error) {
+	pull, revision, err := r.registry.PullImage(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.PullImagePayload{Pull: pull, Revision: revision}, nil
+}
+
+func (r *mutationResolver) LoginRegistry(
+	ctx context.Context, input muster.RegistryLogin,
+) (*generated.LoginRegistryPayload, error) {
+	login, revision, err := r.registry.LoginRegistry(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.LoginRegistryPayload{Login: login, Revision: revision}, nil
+}
+
+func (r *mutationResolver) LogoutRegistry(
+	ctx context.Context, input generated.LogoutRegistryInput,
+) (*generated.LogoutRegistryPayload, error) {
+	login, revision, err := r.registry.LogoutRegistry(ctx, input.Host)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.LogoutRegistryPayload{Login: login, Revision: revision}, nil
 }

@@ -20,6 +20,8 @@ type Deps struct {
 	Feed         Feed         // nil: entries of the discovery feed are stored but not published
 	Backups      Backups      // nil: no backups
 	Uploads      Uploads      // nil: the uploads that services name are not checked
+	ImageSource  ImageSource  // nil: no image is pulled
+	Logins       Logins       // required with ImageSource
 	// KeysChanged is called after changes that may have revoked or limited keys or tokens. It must not block. It may be
 	// nil.
 	KeysChanged func()

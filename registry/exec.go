@@ -31,6 +31,11 @@ func (r *Registry) Exec(ctx context.Context, id muster.InstanceID, request muste
 	case i.Status != muster.Running:
 		return "", muster.Errorf(muster.Conflict, "instance %s is %s: commands can only run in a RUNNING instance", id, i.Status)
 	}
+	if n := v.NodeByUID(i.NodeUID); request.Tools && n != nil {
+		if reason := lacking(n, []string{muster.FeatureOCIImages}); reason != "" {
+			return "", muster.Errorf(muster.Conflict, "instance %s is on node %s, and %s", id, n.ID, reason)
+		}
+	}
 	request.Machine, request.Env = i.Machine, orEmpty(request.Env)
 	p := muster.PrincipalOf(ctx)
 	_, err = r.commits.Submit(ctx, p.Actor(), r.admitting(p, func(_ View, w *Writes) error {

@@ -10,9 +10,16 @@ import (
 // featuresOf returns the features that an agent needs to run these services in the instance. It skips nil services.
 func featuresOf(i *muster.Instance, services ...*muster.Service) (features []string) {
 	writable := func(m muster.VolumeMount) bool { return m.Name != "" && !m.ReadOnly }
+	healthCheck := func(c muster.Check) bool { return c.Kind == muster.HealthCheck || c.StartPeriod > 0 }
+	if len(i.AddedCapabilities) > 0 {
+		features = append(features, muster.FeatureOCIImages)
+	}
 	for _, s := range services {
 		if s == nil || s.Gone() {
 			continue
+		}
+		if s.StopSignal != "" || slices.ContainsFunc(s.Checks, healthCheck) {
+			features = append(features, muster.FeatureOCIImages)
 		}
 		if s.Restart.OnCheck {
 			features = append(features, muster.FeatureRestartOnCheck)

@@ -2,13 +2,55 @@ package registry
 
 import (
 	"context"
+	"reflect"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// Image returns the server's image of that name, or nil when there is none.
-func (r *Registry) Image(name string) *muster.Image { return r.View().Image(name) }
+// Image returns the server's image of that name, else the one that was pulled from that reference, else nil.
+func (r *Registry) Image(name string) *muster.Image { return r.namedImage(r.View(), name) }
+
+func (r *Registry) namedImage(v View, name string) *muster.Image {
+	if i := v.Image(name); i != nil {
+		return i
+	}
+	return r.referenced(v, name)
+}
+
+// SharedSize returns the bytes of an image that the server stores for other images too.
+func (r *Registry) SharedSize(i *muster.Image) (shared int64) {
+	own := map[string]int64{}
+	if i.OCI != nil {
+		for _, l := range i.OCI.Layers {
+			own[l.Digest] = l.Size
+		}
+	}
+	for other := range r.View().Images() {
+		switch {
+		case other.Name == i.Name:
+		case other.Digest == i.Digest:
+			return i.Size
+		case other.OCI != nil:
+			for _, l := range other.OCI.Layers {
+				shared += own[l.Digest]
+				delete(own, l.Digest)
+			}
+		}
+	}
+	return shared
+}
+
+// StoredLayers returns those of the digests whose layers the server has, so that an import can leave them out.
+func (r *Registry) StoredLayers(ctx context.Context, digests []string) ([]string, error) {
+	if err := r.mayPull(ctx); err != nil {
+		return nil, err
+	}
+	if len(digests) > muster.MaxReported {
+		return nil, muster.InvalidField("digests", "there are %d, at most %d are allowed", len(digests), muster.MaxReported)
+	}
+	return r.ImageSource.HasLayers(digests), nil
+}
 
 // Images returns a page of the server's images in order of their name.
 func (r *Registry) Images(page muster.PageInput) (*muster.ImageConnection, error) {
@@ -36,7 +78,7 @@ func (r *Registry) PutImage(ctx context.Context, in muster.Image) (*muster.Image
 	if err := wholeCluster(ctx); err != nil {
 		return nil, 0, err
 	}
-	if err := muster.CheckName("name", in.Name); err != nil {
+	if err := muster.CheckImageName("name", in.Name); err != nil {
 		return nil, 0, err
 	}
 	if err := muster.CheckDigest("digest", in.Digest); err != nil {
@@ -46,7 +88,7 @@ func (r *Registry) PutImage(ctx context.Context, in muster.Image) (*muster.Image
 	var out *muster.Image
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		before := v.Image(in.Name)
-		if before != nil && before.Digest == in.Digest {
+		if before != nil && before.Digest == in.Digest && reflect.DeepEqual(before.OCI, in.OCI) {
 			out = before
 			return nil
 		}
@@ -56,6 +98,9 @@ func (r *Registry) PutImage(ctx context.Context, in muster.Image) (*muster.Image
 		reason := "imported"
 		if before != nil {
 			reason = "imported anew"
+		}
+		if in.OCI != nil && in.OCI.Reference != "" {
+			reason = "pulled"
 		}
 		w.Image(out, reason)
 		return nil
@@ -72,11 +117,11 @@ func (r *Registry) RemoveImage(ctx context.Context, name string) (out *muster.Im
 	if err := wholeCluster(ctx); err != nil {
 		return nil, 0, 0, err
 	}
-	if err := muster.CheckName("name", name); err != nil {
+	if err := muster.CheckImageName("name", name); err != nil {
 		return nil, 0, 0, err
 	}
 	revision, err = r.mutate(ctx, func(v View, w *Writes) error {
-		if out = v.Image(name); out == nil {
+		if out = r.namedImage(v, name); out == nil {
 			return muster.Errorf(muster.NotFound, "there is no image %q: see the list of images", name)
 		}
 		usedBy = count(state.Where(v.Instances(),
@@ -104,13 +149,4 @@ func (r *Registry) ImageDigests() map[string]bool {
 		}
 	}
 	return needed
-}
-
-// digestOf returns the digest of the server's image of that name. It returns "" when the server has none; the name then
-// means an image of the node.
-func digestOf(v View, name string) string {
-	if image := v.Image(name); image != nil {
-		return image.Digest
-	}
-	return ""
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/naming"
@@ -78,6 +77,11 @@ func (r *Registry) LaunchInstance(ctx context.Context, in muster.LaunchInstanceI
 		return nil, 0, muster.InvalidField("nodeId",
 			"a key that is limited to some nodes cannot queue an instance for any node; specify a node, or omit queue")
 	}
+	if earlier, err := request.earlier(r.View()); earlier == "" && err == nil {
+		if err := r.provideImage(ctx, &in); err != nil {
+			return nil, 0, err
+		}
+	}
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
 		earlier, err := request.earlier(v)
@@ -119,7 +123,7 @@ func (r *Registry) launch(v View, in *muster.LaunchInstanceInput, service *muste
 		}
 		i.PinnedNode = n.UID
 	}
-	if err := checkImage(v, in); err != nil {
+	if err := r.applyImage(v, i, in); err != nil {
 		return nil, err
 	}
 	verdict := r.place(v, i, service)
@@ -150,6 +154,10 @@ func (r *Registry) newInstance(v View, in *muster.LaunchInstanceInput) *muster.I
 		Volumes: append([]muster.VolumeMount{}, in.Volumes...), DiskLimitMB: in.DiskLimitMB,
 		Desired: muster.WantRunning, CreatedAt: now,
 	}
+	i.Entrypoint = slices.Clone(in.Entrypoint)
+	if added, _ := muster.ParseCapabilities("capabilities", in.Capabilities); added != 0 { // validated
+		i.AddedCapabilities = added.Names()
+	}
 	if i.Name == "" {
 		i.Name = string(i.ID)
 	}
@@ -164,44 +172,6 @@ func (r *Registry) newInstance(v View, in *muster.LaunchInstanceInput) *muster.I
 		i.QueueDeadline = &deadline
 	}
 	return i
-}
-
-// checkImage refuses an image that neither the server nor a node has. With Queue it accepts any, because the image may
-// be imported while the instance waits.
-func checkImage(v View, in *muster.LaunchInstanceInput) error {
-	if in.Queue || v.Image(in.Image) != nil {
-		return nil
-	}
-	images, nodes := map[string]bool{}, 0
-	for n := range v.LiveNodes() {
-		nodes++
-		if n.HasImage(in.Image, "") {
-			return nil
-		}
-		for _, ref := range n.Images {
-			if !strings.Contains(ref, "@") { // a reference with a digest is a copy of a server's image
-				images[ref] = true
-			}
-		}
-	}
-	for image := range v.Images() {
-		images[image.Name] = true
-	}
-	if nodes == 0 {
-		return nil // NO_CAPACITY explains this better
-	}
-	have := "none"
-	if len(images) > 0 {
-		names := make([]string, 0, len(images))
-		for name := range images {
-			names = append(names, name)
-		}
-		slices.Sort(names)
-		have = strings.Join(names[:min(len(names), 20)], ", ")
-	}
-	return muster.InvalidField("image",
-		"neither a node nor the server has the image %q (available: %s); use one of these, or import it",
-		in.Image, have)
 }
 
 // StartInstance starts an instance that was stopped or has failed, on its node and with a new generation. It changes

@@ -91,6 +91,8 @@ func assignment(v View, i *muster.Instance, now time.Time) *muster.Assignment {
 			(i.Status == muster.Stopped || i.Status == muster.Failed || i.Status == muster.Unknown),
 		Name: i.Name, BaseImage: i.BaseImage, ImageDigest: i.ImageDigest, Command: i.Command, Env: i.Env,
 		CPULimit: i.CPULimit, MemLimitMB: i.MemLimitMB, Addr: i.Addr, Volumes: i.Volumes, DiskLimitMB: i.DiskLimitMB,
+		Entrypoint: i.Entrypoint, Capabilities: i.AddedCapabilities,
+		Idle:  slices.ContainsFunc(services, func(s *muster.Service) bool { return s.OwnsInstance }),
 		Drain: left(i.DrainUntil, longest, now), Services: serviceAssignments(v, services, now),
 	}
 }

@@ -61,6 +61,8 @@ type Options struct {
 	// Insecure is the address at which other machines reach the server without TLS, which is reported as a condition.
 	// It is empty when there is none.
 	Insecure string
+	// DefaultRegistry is the OCI registry of references that name none, such as docker.io. Empty: they are not pulled.
+	DefaultRegistry string
 }
 
 func (o Options) withDefaults() Options {

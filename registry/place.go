@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -41,13 +42,14 @@ func need(v View, i *muster.Instance, services ...*muster.Service) scheduler.Ask
 	a := ask(i)
 	services = append(services, v.ServicesOf(i.ID)...)
 	features, portTaken := featuresOf(i, services...), v.PortTaken(services)
+	digest, architectures := pinned(v, i)
 	a.Refuse = func(n *muster.Node) string {
-		if reason := lacking(n, features); reason != "" || portTaken == nil {
+		if reason := cmp.Or(lacking(n, features), unfitFor(n, architectures)); reason != "" || portTaken == nil {
 			return reason
 		}
 		return portTaken(n)
 	}
-	a.Digest, a.Mounts.Homes = digestOf(v, i.BaseImage), homes(v, i)
+	a.Digest, a.Mounts.Homes = digest, homes(v, i)
 	return a
 }
 
@@ -92,7 +94,7 @@ func (r *Registry) place(v View, i *muster.Instance, services ...*muster.Service
 	if addr == "" {
 		return scheduler.Verdict{Refusals: []muster.Refusal{{NodeID: verdict.Node.ID, Reason: noAddress}}}
 	}
-	i.ImageDigest = need.Digest
+	i.ImageDigest, i.ImageArchitectures = pinned(v, i)
 	i.NodeUID, i.Addr, i.Reserved = verdict.Node.UID, addr, true
 	i.Status, i.StatusReason, i.QueueDeadline = muster.Provisioning, "", nil
 	i.Generation = 1

@@ -31,6 +31,8 @@ type Registry struct {
 	disk          diskState
 	flaps         flaps
 	signIns       signIns
+	pulls         pulls
+	tags          tags
 	sweeps        chan struct{} // wakes the sweeper
 	recheck       chan struct{} // wakes applyPublishPolicy
 	nudges        chan Nudge
@@ -64,6 +66,8 @@ func Open(ctx context.Context, deps Deps, opts Options) (*Registry, error) {
 	}
 	r := &Registry{Deps: deps, opts: opts.withDefaults(), sweeps: make(chan struct{}, 1), recheck: make(chan struct{}, 1), nudges: make(chan Nudge, 1024)}
 	r.silent.wake = make(chan struct{}, 1)
+	r.pulls.queue, r.pulls.jobs = make(chan func(context.Context), maxPulls), map[string]*pull{}
+	r.tags.latest = map[string]*tagLookup{}
 	r.policy = newPublishPolicy()
 	r.pulse = liveness.NewPulse(r.opts.Liveness.Interval, r.opts.Now)
 	r.commits = state.NewCommitter(state.CommitterOptions{
@@ -141,6 +145,7 @@ func (r *Registry) Run(ctx context.Context) error {
 	group.Go(func() error { return r.writeRefusals(gctx) })
 	group.Go(func() error { return r.applyPublishPolicy(gctx) })
 	group.Go(func() error { return r.watchDisk(gctx) })
+	group.Go(func() error { return r.runPulls(gctx) })
 	for range nudgers {
 		group.Go(func() error { return r.nudge(gctx) })
 	}

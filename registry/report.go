@@ -133,6 +133,7 @@ func (r *Registry) foundOn(n *muster.Node, m *muster.InstanceReportInput, id mus
 		ID: id, Name: reportedName(m), NodeUID: n.UID, Machine: m.Machine,
 		Type: muster.TypeFor(m.CPULimit, m.MemLimitMB), CPULimit: m.CPULimit, MemLimitMB: m.MemLimitMB,
 		BaseImage: m.BaseImage, ImageDigest: m.ImageDigest,
+		AddedCapabilities: m.AddedCapabilities, CapabilityMask: m.CapabilityMask,
 		Command: []string{}, EnvNames: []string{}, Labels: muster.Map{}, NodeSelector: muster.Map{},
 		Volumes: append([]muster.VolumeMount{}, m.Volumes...), DiskLimitMB: m.DiskLimitMB, Env: muster.Map{},
 		Status:       muster.Unknown,
@@ -161,6 +162,7 @@ func (r *Registry) observe(w *Writes, n *muster.Node, i *muster.Instance, m *mus
 	switch s {
 	case muster.Running:
 		next.StatusReason, next.PID, next.Reserved, next.DrainUntil = "", m.PID, true, nil
+		next.CapabilityMask = m.CapabilityMask
 		if i.StartedAt == nil || i.Status != muster.Running {
 			next.StartedAt = &now
 		}
@@ -232,6 +234,7 @@ func changeReason(i *muster.Instance) string {
 
 func sameInstance(a, b *muster.Instance) bool {
 	return a.Status == b.Status && a.StatusReason == b.StatusReason && a.Reserved == b.Reserved &&
+		a.CapabilityMask == b.CapabilityMask &&
 		equalPointees(a.PID, b.PID) && equalPointees(a.ExitCode, b.ExitCode) && a.Output == b.Output
 }
 

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -23,35 +24,55 @@ func (r *Registry) DeployService(ctx context.Context, in muster.DeployServiceInp
 		return nil, 0, muster.InvalidField("nodeId",
 			"a key that is limited to some nodes cannot queue an instance for any node; specify a node, or omit queue")
 	}
+	earlier, err := r.newOnce(muster.PrincipalOf(ctx), in.RequestID, in).earlier(r.View())
+	if earlier == "" && err == nil {
+		if err := r.provideImage(ctx, new(in.Launch())); err != nil {
+			return nil, 0, err
+		}
+	}
 	noUpload := r.retainUpload(in.DeployURL)
 	return r.createService(ctx, in.RequestID, in, func(v View, w *Writes) (*muster.Service, error) {
 		if noUpload != nil { // only here, because a repeated requestId needs no upload
 			return nil, noUpload
 		}
+		if in.InstanceID == nil {
+			return r.deployWithInstance(v, w, &in)
+		}
 		s := r.deployed(v, &in)
-		if in.InstanceID != nil {
-			i, err := hosting(v, *in.InstanceID, s)
-			if err != nil {
-				return nil, err
-			}
-			return s, r.put(v, w, s, i)
-		}
-		launch := in.Launch()
-		if err := launch.Validate(); err != nil {
-			return nil, err
-		}
-		s.OwnsInstance = true
-		i, err := r.launch(v, &launch, s)
+		i, err := hosting(v, *in.InstanceID, s)
 		if err != nil {
 			return nil, err
 		}
-		if i.Status == muster.Pending {
-			w.Instance(i, i.StatusReason)
-		} else {
-			w.Assign(i, "launched for the service "+s.Name)
-		}
 		return s, r.put(v, w, s, i)
 	})
+}
+
+// deployWithInstance creates a service and the instance for it.
+func (r *Registry) deployWithInstance(v View, w *Writes, in *muster.DeployServiceInput) (*muster.Service, error) {
+	launch := in.Launch()
+	if err := launch.Validate(); err != nil {
+		return nil, err
+	}
+	image := r.findImage(v, launch.Image)
+	complete, err := in.WithImage(image)
+	if err != nil && image == nil {
+		err = cmp.Or(checkImage(v, &launch), err) // a mistyped image explains the missing settings
+	}
+	if err != nil {
+		return nil, err
+	}
+	s := r.deployed(v, &complete)
+	s.OwnsInstance = true
+	i, err := r.launch(v, &launch, s)
+	if err != nil {
+		return nil, err
+	}
+	if i.Status == muster.Pending {
+		w.Instance(i, i.StatusReason)
+	} else {
+		w.Assign(i, "launched for the service "+s.Name)
+	}
+	return s, r.put(v, w, s, i)
 }
 
 // RegisterService adds a process that already runs in an instance as a service. It is checked, exposed and published
@@ -112,7 +133,7 @@ func (r *Registry) deployed(v View, in *muster.DeployServiceInput) *muster.Servi
 		ID: muster.ServiceIDOf(v.Meta().Sequences[muster.ServiceSequence] + 1), Name: in.Name,
 		DeployURL: in.DeployURL, SHA256: strings.ToLower(in.SHA256), Command: slices.Clone(in.Command),
 		EnvNames: muster.EnvNamesOf(in.Env), Env: orEmpty(in.Env),
-		User: in.User, Dir: in.Dir, Port: in.Port, Publish: in.Publish,
+		User: in.User, Dir: in.Dir, Port: in.Port, Publish: in.Publish, StopSignal: in.StopSignal,
 		RegisterWhenStable: completed(in.RegisterWhenStable),
 		StableFor:          in.StableFor, RequireReachable: in.RequireReachable,
 		Restart: muster.RestartPolicy{}.WithDefaults(), Status: muster.ServicePending, Health: muster.HealthUnknown,
@@ -313,7 +334,9 @@ func (r *Registry) RemoveService(ctx context.Context, id muster.ServiceID) (*mus
 			next.Status, next.StatusReason = muster.ServiceRemoving, r.draining(reason, next.DrainUntil)
 			w.AssignService(next, r.draining("removal was requested", next.DrainUntil))
 		}
-		if s.OwnsInstance && i != nil && (next.Gone() || !drains(s, i)) {
+		// A stop signal is sent first, and the instance follows when the process has ended.
+		signalled := s.StopSignal != "" && s.Status == muster.ServiceRunning && i != nil && i.Status == muster.Running
+		if s.OwnsInstance && i != nil && (next.Gone() || !drains(s, i) && !signalled) {
 			r.terminate(v, w, i, "its service "+string(s.ID)+" was removed")
 		}
 		return next, nil

@@ -27,7 +27,7 @@ func recordOf(v View, s *muster.Service) string {
 		Announced: s.Announced, EnvNames: s.EnvNames,
 		Service: muster.DeployServiceInput{
 			Name: s.Name, DeployURL: s.DeployURL, SHA256: s.SHA256, Command: s.Command, User: s.User, Dir: s.Dir,
-			Port: s.Port, Publish: s.Publish, Checks: s.Checks,
+			Port: s.Port, Publish: s.Publish, Checks: s.Checks, StopSignal: s.StopSignal,
 			Restart: &restart, RegisterWhenStable: s.RegisterWhenStable,
 			StableFor: s.StableFor, RequireReachable: s.RequireReachable, DrainFor: &drain,
 		},

@@ -25,7 +25,7 @@ func serviceAssignments(v View, services []*muster.Service, now time.Time) []*mu
 			Ended: s.Desired == muster.WantRunning &&
 				(s.Status == muster.ServiceStopped || s.Status == muster.ServiceFailed),
 			DeployURL: s.DeployURL, SHA256: s.SHA256, Command: s.Command, Env: s.Env, User: s.User, Dir: s.Dir,
-			Port: s.Port, Publish: s.Publish, Checks: s.Checks, Restart: s.Restart,
+			Port: s.Port, Publish: s.Publish, Checks: s.Checks, Restart: s.Restart, StopSignal: s.StopSignal,
 			Record: recordOf(v, s), MissingEnv: missingEnv(s),
 		})
 	}

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster"
@@ -75,7 +74,7 @@ func (s *Server) copyInto(ctx context.Context, b *snapshot, images bool) error {
 	if err := s.addUploads(ctx, b, state.Services); err != nil {
 		return err
 	}
-	return b.addImages(filepath.Join(s.options.DataDir, imagesDir), state, images)
+	return b.addImages(s.images.Files, state, images)
 }
 
 // add opens a file now, so that its content does not change before the backup is written.
@@ -93,18 +92,25 @@ func (b *snapshot) add(path string) error {
 }
 
 // addImages adds the archives of all images in use, or records that the backup omits them.
-func (b *snapshot) addImages(dir string, state *muster.State, wanted bool) error {
+func (b *snapshot) addImages(filesOf func(digest string) []string, state *muster.State, wanted bool) error {
 	added := map[string]bool{}
 	add := func(digest string) error {
 		if !wanted || added[digest] || digest == "" {
 			return nil
 		}
-		err := b.add(filepath.Join(dir, strings.TrimPrefix(digest, "sha256:")+".tar.zst"))
-		added[digest] = err == nil
-		if errors.Is(err, os.ErrNotExist) {
-			return nil // it was already missing
+		for _, path := range filesOf(digest) {
+			if added[path] { // a layer of another image too
+				continue
+			}
+			if err := b.add(path); errors.Is(err, os.ErrNotExist) {
+				return nil // it was already missing
+			} else if err != nil {
+				return err
+			}
+			added[path] = true
 		}
-		return err
+		added[digest] = true
+		return nil
 	}
 	for _, image := range state.Images {
 		if err := add(image.Digest); err != nil {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/imageref"
 	"github.com/muster-cloud/muster/registry/images"
 )
 
@@ -35,7 +36,18 @@ const (
 
 func (s *Server) openImages() (err error) {
 	o := s.options
-	s.images, err = images.Open(images.Options{Dir: filepath.Join(o.DataDir, imagesDir), Limits: o.Images, Reserve: o.ImageReserve})
+	if registry := o.defaultRegistry(); registry != "" {
+		if ref, err := imageref.Parse(registry + "/a/b"); err != nil || ref.Registry == "" {
+			return muster.InvalidField("default-registry",
+				"%.100q is not a registry; use a host such as docker.io or mirror.example/library, or none", registry)
+		}
+	}
+	s.images, err = images.Open(images.Options{
+		Dir:           filepath.Join(o.DataDir, imagesDir),
+		Limits:        o.Images,
+		Reserve:       o.ImageReserve,
+		Architectures: func() []string { return s.registry.Architectures() },
+	})
 	return err
 }
 
@@ -76,10 +88,9 @@ func (s *Server) importImage(ctx context.Context, w http.ResponseWriter, r *http
 		return nil, err
 	}
 	defer kept.Release()
-	image, _, err := s.registry.PutImage(ctx, muster.Image{
-		Name: name, Digest: kept.Digest, Size: kept.Size, UnpackedSize: kept.Unpacked, Entries: kept.Entries,
-		Boot: kept.Boot, Source: r.URL.Query().Get("source"),
-	})
+	imported := kept.Image()
+	imported.Name, imported.Source = name, r.URL.Query().Get("source")
+	image, _, err := s.registry.PutImage(ctx, imported)
 	if err == nil {
 		s.log.Info("an image was imported", "image", name, "digest", kept.Digest, "took", time.Since(began))
 	}
@@ -178,7 +189,8 @@ func (s *Server) refuseTransfer(w http.ResponseWriter, err error) {
 	writeError(w, known)
 }
 
-// getImage sends an archive: GET /images/blobs/DIGEST, with support for ranges.
+// getImage sends an archive, or the manifest or a layer of an OCI image:
+// GET /images/blobs/DIGEST, with support for ranges.
 func (s *Server) getImage() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		digest := r.PathValue("digest")
@@ -188,7 +200,11 @@ func (s *Server) getImage() http.Handler {
 			return
 		}
 		defer f.Close()
-		w.Header().Set("Content-Type", "application/zstd")
+		kind := "application/octet-stream"
+		if strings.HasSuffix(f.Name(), ".zst") {
+			kind = "application/zstd"
+		}
+		w.Header().Set("Content-Type", kind)
 		s.send(w, r, f, digest)
 	})
 }

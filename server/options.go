@@ -3,6 +3,7 @@ package server
 import (
 	"log/slog"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster"
@@ -65,7 +66,10 @@ type Options struct {
 
 	Images       archive.Limits // limits of imported images; see archive.Limits
 	ImageReserve int64          // free disk space that imports and uploads must leave, in bytes; default: 256 MiB
-	MaxUpload    int64          // size of an upload for a service, in bytes; default: 1 GiB
+	// DefaultRegistry is the OCI registry of references that name none, such as docker.io. It may end with a path.
+	// Default, and "none": such references are not pulled.
+	DefaultRegistry string
+	MaxUpload       int64 // size of an upload for a service, in bytes; default: 1 GiB
 
 	Feed   FeedOptions   // discovery feed
 	Backup BackupOptions // scheduled backups
@@ -79,10 +83,19 @@ type Options struct {
 	Logger *slog.Logger     // default: slog.Default()
 }
 
+// defaultRegistry returns DefaultRegistry, or "" if there is none.
+func (o Options) defaultRegistry() string {
+	if strings.EqualFold(o.DefaultRegistry, "none") {
+		return ""
+	}
+	return o.DefaultRegistry
+}
+
 // registry returns the settings of the registry.
 func (o Options) registry() registry.Options {
 	return registry.Options{
-		Version: o.Version,
+		Version:         o.Version,
+		DefaultRegistry: o.defaultRegistry(),
 		Liveness: liveness.Options{
 			Interval: o.HeartbeatInterval, UnhealthyAfter: o.UnhealthyAfter,
 			PruneAfter: o.PruneAfter, BrakeMax: o.BrakeMax,

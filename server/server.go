@@ -114,6 +114,7 @@ func (s *Server) assemble(ctx context.Context) (err error) {
 		return err
 	}
 	deps.Backups, deps.Uploads = s.backups, s.uploads
+	deps.ImageSource, deps.Logins = imageSource{s.images, s.log}, s.store
 	s.discovery = &discovery{}
 	deps.Feed = s.discovery
 	s.registry, err = registry.Open(ctx, deps, rules)

@@ -66,7 +66,7 @@ func New(o Options) *Checker {
 		s := &state{
 			check:      check,
 			hysteresis: Hysteresis{FailAfter: check.FailAfter, PassAfter: check.PassAfter},
-			stuck:      stuckCounter{starting: started.Add(check.InitialDelay + startTime)},
+			stuck:      stuckCounter{starting: started.Add(check.InitialDelay + max(startTime, check.StartPeriod))},
 			result:     muster.CheckResult{Name: check.Name, Status: muster.CheckUnknown},
 			reported:   make(chan struct{}, 1),
 		}
@@ -105,8 +105,11 @@ const firstPause = 100 * time.Millisecond
 // startLook is the maximum duration of a failed run that is retried because the service may not listen yet.
 const startLook = time.Second
 
+// startInterval is the longest pause between two runs in the start period.
+const startInterval = 5 * time.Second
+
 // begin makes the first run of a check. For one interval the service may still be starting: a run that fails quickly is
-// then retried and does not count. False: ctx has ended.
+// then retried and does not count. In the start period, no failure counts. False: ctx has ended.
 func (c *Checker) begin(ctx context.Context, s *state, started time.Time) bool {
 	for pause := firstPause; ; pause *= 2 {
 		began := time.Now()
@@ -115,6 +118,9 @@ func (c *Checker) begin(ctx context.Context, s *state, started time.Time) bool {
 			return false
 		}
 		starting := time.Since(began) < startLook && time.Since(started) < s.check.InitialDelay+s.check.Interval-pause
+		if time.Since(started) < s.check.InitialDelay+s.check.StartPeriod {
+			starting, pause = true, min(pause, startInterval, s.check.Interval)
+		}
 		if !starting || o.Status == muster.CheckOK || o.Status == muster.CheckWarning {
 			c.note(s, o)
 			return true

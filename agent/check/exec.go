@@ -28,6 +28,22 @@ func (p *Probe) exec(ctx context.Context, c muster.Check) Outcome {
 	return Outcome{statuses[exit.Code], out.String()}
 }
 
+// healthCheck runs a command as Docker does: every end but exit code 0 is CRITICAL.
+func (p *Probe) healthCheck(ctx context.Context, c muster.Check) Outcome {
+	if p.HealthCheck == nil {
+		return unknown("this node cannot run commands in instances")
+	}
+	var out tail
+	exit, err := p.HealthCheck(ctx, c.Command, &out)
+	switch {
+	case err != nil:
+		return unknown(err.Error() + "\n" + out.String())
+	case exit.Code != 0:
+		return Outcome{muster.CheckCritical, exit.String() + "\n" + out.String()}
+	}
+	return Outcome{muster.CheckOK, out.String()}
+}
+
 // tail retains the last muster.MaxOutputBytes bytes written to it.
 type tail struct{ kept []byte }
 

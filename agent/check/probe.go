@@ -24,6 +24,8 @@ type Probe struct {
 	// Exec runs a command in the service's instance and returns after all of its processes have ended, also when ctx
 	// ends. Default: commands cannot be run.
 	Exec func(ctx context.Context, command []string, output io.Writer) (driver.Exit, error)
+	// HealthCheck is like Exec, with the environment of the service.
+	HealthCheck func(ctx context.Context, command []string, output io.Writer) (driver.Exit, error)
 }
 
 // Outcome is the result of one run.
@@ -53,6 +55,8 @@ func (p *Probe) try(ctx context.Context, c muster.Check) Outcome {
 	switch c.Kind {
 	case muster.ExecCheck:
 		o = p.exec(bounded, c)
+	case muster.HealthCheck:
+		o = p.healthCheck(bounded, c)
 	case muster.HTTPCheck:
 		o = p.http(bounded, c)
 	case muster.TCPCheck:

@@ -1,8 +1,10 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"io"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -107,16 +109,23 @@ func (u *unit) probe(w wanted) check.Probe {
 		}
 	}
 	if runner, ok := u.m.o.Driver.(driver.Exec); ok {
-		p.Exec = func(ctx context.Context, command []string, output io.Writer) (driver.Exit, error) {
-			spec := driver.ExecSpec{Machine: w.machine, Command: command, User: w.service.User}
-			spec.Dir, spec.Env = w.given()
-			if spec.User == "" {
-				spec.User = Nobody
-			}
-			return runner.Exec(ctx, spec, driver.Streams{Stdout: output, Stderr: output})
-		}
+		p.Exec, p.HealthCheck = w.runsCheck(runner, nil), w.runsCheck(runner, w.service.Env)
 	}
 	return p
+}
+
+// runsCheck returns the function that runs the command of a check, with env in addition to PATH and PORT.
+func (w wanted) runsCheck(
+	runner driver.Exec, env muster.Map,
+) func(context.Context, []string, io.Writer) (driver.Exit, error) {
+	return func(ctx context.Context, command []string, output io.Writer) (driver.Exit, error) {
+		dir, given := w.given()
+		spec := driver.ExecSpec{Machine: w.machine, Command: command, User: cmp.Or(w.service.User, Nobody), Dir: dir}
+		spec.Env = map[string]string{}
+		maps.Copy(spec.Env, env)
+		maps.Copy(spec.Env, given)
+		return runner.Exec(ctx, spec, driver.Streams{Stdout: output, Stderr: output})
+	}
 }
 
 // tellRunning reports a service whose process runs, and returns when to call it again; 0: when the unit is woken. It

@@ -182,7 +182,7 @@ func (u *unit) remove(ctx context.Context, w wanted) time.Duration {
 	if u.m.supervisor != nil && !w.service.Announced {
 		if !u.dropped {
 			u.attended, u.dropped = w.ref(), true
-			u.m.supervisor.Drop(w.ref())
+			u.m.supervisor.StopAndDrop(w.ref(), w.stop())
 		}
 		if _, kept := u.m.supervisor.Status(w.ref()); kept {
 			return time.Second // or earlier: the supervisor wakes the unit
@@ -249,7 +249,11 @@ func (u *unit) drain(w wanted) time.Duration {
 // end asks the supervisor to stop the process.
 func (u *unit) end(w wanted) {
 	u.attended = w.ref()
-	u.m.supervisor.Halt(w.ref(), driver.Stop{Grace: stopGrace})
+	u.m.supervisor.Halt(w.ref(), w.stop())
+}
+
+func (w wanted) stop() driver.Stop {
+	return driver.Stop{Signal: w.service.StopSignal, Grace: stopGrace}
 }
 
 // stopGrace is the time between the stop signal and the kill of a process that has not ended.
@@ -323,6 +327,7 @@ func (u *unit) spec(w wanted) proc.Spec {
 	s := w.service
 	dir, given := w.given()
 	p := driver.ProcessSpec{ProcessRef: w.ref(), Command: s.Command, Env: map[string]string{}, User: s.User, Dir: dir}
+	p.StopSignal = s.StopSignal
 	maps.Copy(p.Env, s.Env)
 	maps.Copy(p.Env, given)
 	if s.Publish == nil || s.Publish.Protocol == muster.TCP {
@@ -331,7 +336,7 @@ func (u *unit) spec(w wanted) proc.Spec {
 	if s.DeployURL != "" && len(p.Command) == 0 {
 		p.Command = []string{path.Join(driver.ArtifactsDir, string(s.ID), fileName(s.DeployURL))}
 	}
-	return proc.Spec{ProcessSpec: p, Generation: s.Generation, Artifact: u.artifact(), Restart: s.Restart, Stop: driver.Stop{Grace: stopGrace}}
+	return proc.Spec{ProcessSpec: p, Generation: s.Generation, Artifact: u.artifact(), Restart: s.Restart, Stop: w.stop()}
 }
 
 // tell stores the report. It calls Changed if the report or the status of a check differs from the last one.

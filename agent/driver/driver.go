@@ -50,6 +50,12 @@ type Spec struct {
 	// DiskLimitMB limits what is written to its disk, in MiB; 0: no limit. Only drivers with the ability Disks support
 	// it.
 	DiskLimitMB int `json:"diskLimitMb,omitempty"`
+	// Entrypoint replaces that of an OCI image; see muster.ImageConfig.Run.
+	Entrypoint []string `json:"entrypoint,omitempty"`
+	// Idle keeps the entrypoint of an OCI image from running, unless it boots a system.
+	Idle bool `json:"idle,omitempty"`
+	// Capabilities lists capabilities in addition to those that its image gets.
+	Capabilities []string `json:"capabilities,omitempty"`
 }
 
 // Status describes a machine and its state.
@@ -67,6 +73,10 @@ type Status struct {
 	// Damage names the file of the machine's record that cannot be read, and the reason; empty: the record is complete.
 	// With a damaged record, Spec has only Machine, Disk, Instance and Generation, taken from the machine's name.
 	Damage string `json:"damage,omitempty"`
+	// Capabilities is the bounding set of a running machine; empty: unknown.
+	Capabilities muster.CapabilitySet `json:"capabilities,omitempty"`
+	// Graceful reports that the machine should be stopped before it is removed, as containers expect.
+	Graceful bool `json:"graceful,omitempty"`
 }
 
 // OutputLimit is the maximum size of the Output of a Status or ProcessStatus, in bytes. Of longer output, only the end

@@ -70,6 +70,8 @@ type ProcessSpec struct {
 	Dir     string            `json:"dir"`     // absolute path in the machine; empty: /
 	Port    int               `json:"port"`    // TCP port that has to be free in the machine to start; 0: none
 	Note    string            `json:"note"`    // stored with the process for the caller
+	// StopSignal is the signal that it gets when its machine is stopped, if the machine is from an OCI image.
+	StopSignal string `json:"stopSignal,omitempty"`
 }
 
 // Validate returns an INVALID error that names the field, if no driver could start the process.
@@ -152,6 +154,7 @@ type ExecSpec struct {
 	User    string  // as in ProcessSpec
 	Dir     string  // as in ProcessSpec
 	Window  *Window // size of the terminal, whose output goes to Streams.Stdout; nil: no terminal
+	Tools   bool    // add a busybox at the end of PATH
 }
 
 // Validate returns an INVALID error that names the field, if no driver could run the command.

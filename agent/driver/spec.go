@@ -26,7 +26,10 @@ func (s *Spec) Validate() error {
 	if err := muster.CheckName("hostname", s.Hostname); err != nil {
 		return err
 	}
-	if err := muster.CheckName("image", s.Image); err != nil {
+	if err := muster.CheckImageName("image", s.Image); err != nil {
+		return err
+	}
+	if _, err := muster.ParseCapabilities("capabilities", s.Capabilities); err != nil {
 		return err
 	}
 	if s.ImageDigest != "" {
@@ -52,7 +55,7 @@ func (s *Spec) Validate() error {
 }
 
 func (s *Spec) validateText() error {
-	for _, word := range s.Command {
+	for _, word := range slices.Concat(s.Entrypoint, s.Command) {
 		if strings.ContainsRune(word, 0) {
 			return muster.InvalidField("command", "an argument contains a NUL byte")
 		}

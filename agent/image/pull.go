@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -25,13 +26,14 @@ import (
 // a subdirectory with its tree and its metadata, named by the hex digits of its digest. No image of the node can have
 // the name pulledDir.
 const (
-	pulledDir  = ".pulled"
-	treeName   = "root"
-	aboutName  = "image.json"
-	partPrefix = ".part-"   // an incomplete archive
-	makePrefix = ".making-" // a tree that is being unpacked
-	gonePrefix = ".gone-"   // a tree that is being deleted
-	hexPrefix  = "sha256:"
+	pulledDir   = ".pulled"
+	treeName    = "root"
+	aboutName   = "image.json"
+	layeredName = "layered"  // marks an OCI image
+	partPrefix  = ".part-"   // an incomplete archive
+	makePrefix  = ".making-" // a tree that is being unpacked
+	gonePrefix  = ".gone-"   // a tree that is being deleted
+	hexPrefix   = "sha256:"
 )
 
 // Source provides the archives of images. *client.Client implements it.
@@ -57,6 +59,9 @@ type Puller struct {
 	once sync.Once // removes what a crash has left
 	mu   sync.Mutex
 	jobs map[string]*job // present pulls, by digest
+
+	layers sync.Mutex  // held while links to layers are created, or unused layers are removed
+	swept  atomic.Bool // Retire has looked for unused layers since the start, without an error
 }
 
 // job is a pull that several callers may wait for. One of them at a time does the work.
@@ -159,42 +164,51 @@ func (p *Puller) pull(ctx context.Context, name, digest string) error {
 	if err := os.MkdirAll(p.o.Store.pulled(), 0o700); err != nil {
 		return fmt.Errorf("image store: %w", err)
 	}
+	part := filepath.Join(p.o.Store.pulled(), partPrefix+hexOf(digest))
+	err := p.fetch(ctx, part, digest, func(part *os.File) error {
+		if isManifest(part) {
+			return p.assemble(ctx, part, img)
+		}
+		return p.unpack(ctx, part, img)
+	})
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
+		return full(fmt.Errorf("pull image %s: %w", name, err), p.o.Store.dir)
+	}
+	p.o.Logger.Info("an image was pulled", "image", name, "digest", digest, "took", time.Since(began))
+	return nil
+}
+
+// fetch downloads the file of a digest to a path, and passes it to use.
+func (p *Puller) fetch(ctx context.Context, path, digest string, use func(*os.File) error) error {
 	for try := 1; ; try++ {
-		resumed, err := p.try(ctx, img)
-		if ctx.Err() != nil {
-			return ctx.Err()
+		resumed, err := p.try(ctx, path, digest, use)
+		if _, wrong := errors.AsType[*mismatch](err); !wrong || !resumed || try == freshTries || ctx.Err() != nil {
+			return err
 		}
-		if _, wrong := errors.AsType[*mismatch](err); wrong && resumed && try < freshTries {
-			p.o.Logger.Warn("the partial download of an image was damaged; downloading it again",
-				"image", name, "digest", digest, "err", err)
-			continue
-		}
-		if err != nil {
-			return full(fmt.Errorf("pull image %s: %w", name, err), p.o.Store.dir)
-		}
-		p.o.Logger.Info("an image was pulled", "image", name, "digest", digest, "took", time.Since(began))
-		return nil
+		p.o.Logger.Warn("the partial download of an image was damaged; downloading it again", "digest", digest, "err", err)
 	}
 }
 
-// try makes one attempt, and reports whether it used parts of earlier ones. If ctx ends, the incomplete archive is
+// try makes one attempt, and reports whether it used parts of earlier ones. If ctx ends, the incomplete file is
 // retained for the next attempt.
-func (p *Puller) try(ctx context.Context, img Image) (resumed bool, err error) {
-	part, err := os.OpenFile(filepath.Join(p.o.Store.pulled(), partPrefix+hexOf(img.Digest)),
-		os.O_RDWR|os.O_CREATE, 0o600)
+func (p *Puller) try(ctx context.Context, path, digest string, use func(*os.File) error) (resumed bool, err error) {
+	part, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return false, err
 	}
 	defer func() {
-		if ctx.Err() == nil {
+		if err == nil || ctx.Err() == nil {
 			err = errors.Join(err, os.Remove(part.Name()))
 		}
 		err = errors.Join(err, part.Close())
 	}()
-	if resumed, err = p.download(ctx, part, img.Digest); err != nil {
+	if resumed, err = p.download(ctx, part, digest); err != nil {
 		return resumed, err
 	}
-	return resumed, p.unpack(ctx, part, img)
+	return resumed, use(part)
 }
 
 // full adds the next step to the error of a full disk.
@@ -298,6 +312,9 @@ func (s *Store) Resolve(name, digest string) (Image, error) {
 	}
 	img := Image{}
 	if json.Unmarshal(text, &img) != nil { // damaged; the tree is complete without it, and its path contains the digest
+		if exists(at, layeredName) {
+			return Image{}, fmt.Errorf("%w: the metadata of %s is damaged", driver.ErrNoImage, at) // it is pulled again
+		}
 		img = Image{Name: name, Source: "unknown: " + filepath.Join(at, aboutName) + " is damaged"}
 	}
 	img.Digest, img.Path = digest, filepath.Join(at, treeName)

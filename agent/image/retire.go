@@ -2,7 +2,6 @@ package image
 
 import (
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -52,7 +51,12 @@ func (p *Puller) Retire(used map[string]bool) (remove func() error, err error) {
 		p.o.Logger.Info("an unused image was removed", "image", img.Name, "digest", img.Digest)
 		trash = append(trash, gone)
 	}
-	err = errors.Join(err, p.forgetParts(used))
+	forgotten, failed := p.forgetParts(used)
+	if err = errors.Join(err, failed); forgotten || len(trash) > 0 || !p.swept.Load() {
+		layers, failed := p.retireLayers()
+		p.swept.Store(failed == nil)
+		trash, err = append(trash, layers...), errors.Join(err, failed)
+	}
 	return func() error {
 		var err error
 		for _, path := range trash {
@@ -69,16 +73,17 @@ func (p *Puller) busy(digest string) bool {
 	return p.jobs[digest] != nil
 }
 
-func (p *Puller) forgetParts(used map[string]bool) error {
-	parts, err := filepath.Glob(filepath.Join(p.o.Store.pulled(), partPrefix+"*"))
-	for _, path := range parts {
-		digest := hexPrefix + strings.TrimPrefix(filepath.Base(path), partPrefix)
-		if used[digest] || p.busy(digest) {
-			continue
-		}
-		if removeErr := os.Remove(path); removeErr != nil && !errors.Is(removeErr, fs.ErrNotExist) {
-			err = errors.Join(err, removeErr)
+// forgetParts deletes the incomplete images that are no longer needed, and reports whether there were any.
+func (p *Puller) forgetParts(used map[string]bool) (forgotten bool, err error) {
+	p.layers.Lock() // a pull that begins now must not lose its links
+	defer p.layers.Unlock()
+	for _, prefix := range []string{partPrefix, pendingPrefix} {
+		parts, _ := filepath.Glob(filepath.Join(p.o.Store.pulled(), prefix+"*")) // the pattern is valid
+		for _, path := range parts {
+			if digest := hexPrefix + strings.TrimPrefix(filepath.Base(path), prefix); !used[digest] && !p.busy(digest) {
+				forgotten, err = true, errors.Join(err, os.RemoveAll(path))
+			}
 		}
 	}
-	return err
+	return forgotten, err
 }

@@ -32,6 +32,10 @@ type Image struct {
 	Source string `json:"source"`
 	// Created is when the image was made; zero: an operator added it.
 	Created time.Time `json:"created"`
+	// OCI describes an OCI image; nil: the image is a file tree. Path then has links to its layers, and Lower lists these
+	// as the option lowerdir of overlayfs.
+	OCI   *muster.ImagePlatform `json:"oci,omitempty"`
+	Lower string                `json:"lower,omitempty"`
 }
 
 // Store is a directory of images. NAME is the root directory of an image of the node, and NAME.json its metadata.
@@ -89,13 +93,17 @@ func (s *Store) Find(name string) (Image, error) {
 	if err := s.describe(&img); err != nil {
 		return Image{}, err
 	}
-	img.Digest = "" // only pulled images have one, whatever the metadata says
+	img.Digest, img.OCI, img.Lower = "", nil, "" // only pulled images have these, whatever the metadata says
 	img.look()
 	return img, nil
 }
 
 // look determines the init of the image.
 func (img *Image) look() {
+	if img.OCI != nil {
+		img.Boot = slices.ContainsFunc(img.OCI.Layers, func(l muster.ImageLayer) bool { return l.Systemd })
+		return
+	}
 	img.Boot = exists(img.Path, "usr/lib/systemd/systemd") || exists(img.Path, "lib/systemd/systemd")
 	if !img.Boot && exists(img.Path, "sbin/init") && !hasBusyboxInit(img.Path) {
 		img.Init = "/sbin/init"

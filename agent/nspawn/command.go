@@ -6,10 +6,30 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/internal/pid1"
 )
+
+// planPayload records what runs in a machine.
+func (r *record) planPayload(img image.Image) {
+	if img.OCI == nil {
+		r.Command, r.Boot = payload(r.Spec, img)
+		return
+	}
+	c := &img.OCI.Config
+	r.Lower, r.Command = img.Lower, c.Run(r.Spec.Entrypoint, r.Spec.Command)
+	if r.Boot = img.Boot && muster.IsSystemd(r.Command); r.Boot {
+		r.Command = r.Command[1:]
+		return
+	}
+	r.Init = &initPlan{Env: img.OCI.Env, User: c.User, Dir: c.Dir, StopSignal: c.StopSignal}
+	if r.Spec.Idle {
+		r.Command = nil
+	}
+}
 
 // payload returns the command to run: that of the specification, else the image's init, else idle.
 func payload(spec driver.Spec, img image.Image) (command []string, boot bool) {
@@ -31,21 +51,25 @@ func (r record) arguments(root string) []string {
 		"--directory=" + root, "--machine=" + r.Spec.Machine,
 		"--hostname=" + hostname(r.Spec),
 		"--link-journal=no", "--resolv-conf=off", "--timezone=off",
-		"--no-new-privileges=yes", // set-user-id programs give no privileges; the same holds for services
-		"--oom-score-adj=500",     // the kernel kills a machine before its supervisor or the agent
+		"--oom-score-adj=500", // the kernel kills a machine before its supervisor or the agent
 	}
 	if r.Spec.Addr == "" {
 		args = append(args, "--private-network")
 	} else {
 		args = append(args, "--network-namespace-path="+network.Namespace(r.Spec.Machine))
 	}
+	args = slices.Concat(args, r.bindArguments(), r.capabilityArguments())
+	if r.Init != nil {
+		return slices.Concat(args, initArguments(), []string{"--", pid1.Program, pid1.Setup})
+	}
+	// Set-user-id programs give no privileges; the same holds for services.
+	args = append(args, "--no-new-privileges=yes")
 	if r.Boot {
 		// With a pipe, the output would be lost: systemd writes to /dev/console, which only a terminal provides.
 		args = append(args, "--console=read-only", "--boot", "--notify-ready=yes")
 	} else {
 		args = append(args, "--console=pipe", "--as-pid2")
 	}
-	args = append(args, r.bindArguments()...)
 	if settings(r.Spec.Env) == "" {
 		for _, name := range slices.Sorted(maps.Keys(r.Spec.Env)) {
 			args = append(args, "--setenv="+name+"="+r.Spec.Env[name])

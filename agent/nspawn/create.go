@@ -75,7 +75,10 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (r
 		}
 		r.ResolvLater = r.ResolvConf == "" && d.opts.ResolvConf != ResolvOff
 	}
-	r.Command, r.Boot = payload(spec, img)
+	r.planPayload(img)
+	if err := d.planCapabilities(&r); err != nil {
+		return record{}, err
+	}
 	if r.StartTimeout == 0 {
 		r.StartTimeout = 30 * time.Second
 		if r.Boot {

@@ -46,6 +46,9 @@ func (d *Driver) recordOrName(ctx context.Context, m machine) (r record, damage,
 	}
 	r = record{Spec: specFromName(m.name)}
 	r.Spec.Addr = "unknown" // so that its network is removed
+	if exists(m.path(initSocket)) {
+		r.Init = &initPlan{}
+	}
 	if r.HostBoot, err = hostBoot(); err != nil {
 		return r, damage, err
 	}

@@ -14,6 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/image"
+	"github.com/muster-cloud/muster/internal/pid1"
 )
 
 // Exec implements driver.Exec.
@@ -26,7 +28,7 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 		return driver.Exit{}, err
 	}
 	o := execOrder{
-		order:  order{Command: spec.Command, Env: spec.Env, User: spec.User, Dir: spec.Dir},
+		order:  order{Command: spec.Command, Env: spec.Env, User: spec.User, Dir: spec.Dir, Kind: pid1.Command},
 		Leader: p.Leader,
 		Group:  r.Group.Below("exec-" + rand.Text()),
 		Window: spec.Window,
@@ -35,6 +37,12 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 		o.Env = map[string]string{"TERM": "xterm"}
 		maps.Copy(o.Env, spec.Env)
 	}
+	if spec.Tools {
+		if o.Busybox, err = image.FindBusybox(""); err != nil {
+			return driver.Exit{}, fmt.Errorf("the node has no tools to bring: %w", err)
+		}
+	}
+	o.order = d.machine(spec.Machine).inMachine(r, o.order)
 	return d.execute(ctx, o, streams)
 }
 

@@ -56,16 +56,18 @@ func execute(string) error {
 	if err != nil {
 		return err
 	}
-	var terminal *os.File
-	cmd, err := o.start(o.Leader, o.Group, here, func() (_ *exec.Cmd, err error) {
+	var terminal, tty *os.File
+	c, err := o.start(o.Leader, o.Group, here, func() (_ *exec.Cmd, err error) {
 		cmd := &exec.Cmd{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
 		if o.Window != nil {
-			terminal, err = giveTerminal(cmd, *o.Window)
+			if terminal, err = giveTerminal(cmd, *o.Window); err == nil {
+				tty, _ = cmd.Stdin.(*os.File)
+			}
 		}
 		return cmd, err
 	})
-	if o.Window != nil && cmd != nil && cmd.Stdin != os.Stdin {
-		cmd.Stdin.(*os.File).Close() //nolint:forcetypeassert // giveTerminal has set it
+	if tty != nil {
+		_ = tty.Close()
 	}
 	var exit driver.Exit
 	if err == nil {
@@ -73,7 +75,7 @@ func execute(string) error {
 		for fd := range 3 {
 			_ = unix.Close(fd)
 		}
-		exit, err = watchOver(cmd, control, terminal, o.Group)
+		exit, err = watchOver(c, control, terminal, o.Group)
 	} else {
 		exit, err = notStarted(err), nil
 	}
@@ -91,7 +93,7 @@ func notStarted(err error) driver.Exit {
 
 // watchOver reports that the command runs, and waits until it has ended. If the agent disconnects, it kills the
 // command.
-func watchOver(cmd *exec.Cmd, control, terminal *os.File, group cgroup.Group) (driver.Exit, error) {
+func watchOver(c child, control, terminal *os.File, group cgroup.Group) (driver.Exit, error) {
 	err := tell(control, execNews{Running: true}, terminal)
 	if terminal != nil {
 		err = errors.Join(err, terminal.Close()) // the agent has a copy
@@ -104,10 +106,10 @@ func watchOver(cmd *exec.Cmd, control, terminal *os.File, group cgroup.Group) (d
 		_, _ = unix.Read(int(control.Fd()), make([]byte, 1)) // the agent sends nothing: this returns on disconnect
 		_ = group.Kill()
 	})
-	_ = cmd.Wait() // its status is read from ProcessState
+	status, _ := c.wait()
 	_ = unix.Shutdown(int(control.Fd()), unix.SHUT_RD)
 	listening.Wait()
-	return exitOf(cmd.ProcessState.Sys().(syscall.WaitStatus)), nil
+	return exitOf(status), nil
 }
 
 func exitOf(status syscall.WaitStatus) driver.Exit {

@@ -14,3 +14,5 @@ func archDeniedCalls() []uint32 {
 		unix.SYS_QUERY_MODULE, unix.SYS_USELIB, unix.SYS__SYSCTL,
 	}
 }
+
+func archMknodCalls() []uint32 { return []uint32{unix.SYS_MKNOD} }

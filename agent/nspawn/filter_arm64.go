@@ -8,3 +8,5 @@ const (
 )
 
 func archDeniedCalls() []uint32 { return []uint32{unix.SYS_LOOKUP_DCOOKIE} }
+
+func archMknodCalls() []uint32 { return nil }

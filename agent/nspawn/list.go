@@ -100,6 +100,7 @@ func observe(m machine) (s driver.Status, lost bool, err error) {
 	s = driver.Status{Spec: r.Spec, State: driver.Preparing, Started: p.Started, Damage: damage}
 	if p.Running {
 		s.State, s.PID = driver.Running, p.Leader.PID
+		s.Capabilities, s.Graceful = p.Capabilities, r.Lower != ""
 	}
 	if held {
 		err := m.progressDamage()

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
@@ -55,6 +56,10 @@ type record struct {
 	ResolvLater  bool          `json:"resolvLater,omitempty"` // the host had no name servers for it yet: set them later
 	HostBoot     string        `json:"hostBoot"`              // the kernel's ID of the boot at launch
 	Cuts         int           `json:"cuts"`                  // interrupted launches in a row before this one
+
+	Lower   string               `json:"lower,omitempty"`   // the layers in Root; empty: Root is a file tree
+	Init    *initPlan            `json:"init,omitempty"`    // nil: process 1 is systemd, or a stub of systemd-nspawn
+	Dropped muster.CapabilitySet `json:"dropped,omitempty"` // from the default of systemd-nspawn
 }
 
 // progress describes a live machine. The supervisor stores it.
@@ -65,6 +70,8 @@ type progress struct {
 	Payload    process   `json:"payload"` // its first child; none if systemd was booted
 	Running    bool      `json:"running"`
 	Started    time.Time `json:"started"`
+
+	Capabilities muster.CapabilitySet `json:"capabilities,omitempty"`
 }
 
 // ending describes how the payload ended.

@@ -28,10 +28,10 @@ func (m machine) mount(r record) error {
 	if err := errors.Join(r.stage(), r.limit()); err != nil {
 		return err
 	}
-	options := fmt.Sprintf("lowerdir=%s,upperdir=%s/upper,workdir=%s/work", r.Root, r.layers(), r.layers())
+	options := fmt.Sprintf(",upperdir=%s/upper,workdir=%s/work", r.layers(), r.layers())
 	deadline := time.Now().Add(2 * time.Second)
 	for {
-		err := unix.Mount("muster", m.path("root"), "overlay", 0, options)
+		err := mountOverlay(r.Root, r.Lower, m.path("root"), 0, options)
 		if err == nil {
 			return nil
 		}

@@ -28,7 +28,9 @@ type Options struct {
 	Parallel     int           // limit of concurrent launches; default 2 per core
 	StartTimeout time.Duration // time for a payload to start; default 30 s, for a booted image 2 min
 	HostPaths    []string      // absolute, clean paths that machines may mount, with everything below; default none
-	Logger       *slog.Logger  // default: none
+	// DropCapabilities are capabilities that no machine gets; default: none.
+	DropCapabilities muster.CapabilitySet
+	Logger           *slog.Logger // default: none
 
 	Reached failpoint.Hook // called after each step of work on a machine, for tests; default: none
 	Environ []string       // variables for supervisors, beside PATH and LANG; default: none

@@ -17,6 +17,7 @@ import (
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/internal/pid1"
 )
 
 // serviceAt locates the files of a process. They have the same form as those of a machine, in the directory processes.
@@ -48,7 +49,7 @@ func (d *Driver) StartProcess(ctx context.Context, spec driver.ProcessSpec) (dri
 		return driver.ProcessStatus{}, err
 	}
 	defer unlock()
-	r, err := d.planService(ctx, spec)
+	r, o, err := d.planService(ctx, spec)
 	if err != nil {
 		return driver.ProcessStatus{}, err
 	}
@@ -58,7 +59,7 @@ func (d *Driver) StartProcess(ctx context.Context, spec driver.ProcessSpec) (dri
 	}
 	defer lock.Close()
 	// After an error, a started process continues, and an interrupted start is detected later.
-	if err := d.runService(ctx, at, spec, lock); err != nil {
+	if err := d.runService(ctx, at, o, lock); err != nil {
 		return driver.ProcessStatus{}, err
 	}
 	return d.observedService(ctx, at)
@@ -67,16 +68,18 @@ func (d *Driver) StartProcess(ctx context.Context, spec driver.ProcessSpec) (dri
 // processGroup is the prefix of the names of process groups inside their machine's group.
 const processGroup = "process-"
 
-// planService returns the record of a start.
-func (d *Driver) planService(ctx context.Context, spec driver.ProcessSpec) (serviceRecord, error) {
+// planService returns the record and the order of a start.
+func (d *Driver) planService(ctx context.Context, spec driver.ProcessSpec) (serviceRecord, order, error) {
 	r, p, err := d.runningMachine(ctx, spec.Machine)
 	if err != nil {
-		return serviceRecord{}, err
+		return serviceRecord{}, order{}, err
 	}
 	volumes, err := d.volumeGrants(r, spec.ProcessRef)
 	if err != nil {
-		return serviceRecord{}, err
+		return serviceRecord{}, order{}, err
 	}
+	o := order{Command: spec.Command, Env: spec.Env, User: spec.User, Dir: spec.Dir}
+	o.Kind, o.StopSignal = pid1.Service, spec.StopSignal
 	return serviceRecord{
 		Spec:     spec,
 		Leader:   p.Leader,
@@ -84,7 +87,7 @@ func (d *Driver) planService(ctx context.Context, spec driver.ProcessSpec) (serv
 		Aside:    r.aside(),
 		HostBoot: r.HostBoot,
 		Volumes:  volumes,
-	}, nil
+	}, d.machine(spec.Machine).inMachine(r, o), nil
 }
 
 // runningMachine returns the record and progress of a running machine.
@@ -160,13 +163,13 @@ func (d *Driver) putService(ctx context.Context, at machine, r serviceRecord) (*
 }
 
 // runService starts the supervisor and waits until the process runs or has ended.
-func (d *Driver) runService(ctx context.Context, at machine, spec driver.ProcessSpec, lock *os.File) error {
+func (d *Driver) runService(ctx context.Context, at machine, o order, lock *os.File) error {
 	ready, told, err := os.Pipe()
 	if err != nil {
 		return err
 	}
 	defer ready.Close()
-	given, err := handOver(order{Command: spec.Command, Env: spec.Env, User: spec.User, Dir: spec.Dir})
+	given, err := handOver(o)
 	if err != nil {
 		return errors.Join(err, told.Close())
 	}
@@ -305,7 +308,11 @@ func (d *Driver) signalService(ctx context.Context, at machine, sig unix.Signal)
 			return nil
 		}
 		// To its process group: a shell that waits for a program would not forward the signal.
-		if err := unix.Kill(-s.Main.PID, sig); err != nil && !errors.Is(err, unix.ESRCH) {
+		target := -s.Main.PID
+		if exists(d.machine(refOf(at.name).Machine).path(initSocket)) {
+			target = pid1.StopTarget(s.Main.PID, statusField(s.Main.PID, "Name"))
+		}
+		if err := unix.Kill(target, sig); err != nil && !errors.Is(err, unix.ESRCH) {
 			return fmt.Errorf("signal %s: %w", at.name, err)
 		}
 		return nil
@@ -355,11 +362,8 @@ func signalOf(name string) (unix.Signal, error) {
 	if name == "" {
 		return unix.SIGTERM, nil
 	}
-	sig := unix.SignalNum("SIG" + strings.TrimPrefix(strings.ToUpper(name), "SIG"))
-	if sig == 0 {
-		return 0, muster.InvalidField("signal", "%.80q is not a signal; use one such as TERM, INT or QUIT", name)
-	}
-	return sig, nil
+	sig, err := muster.ParseSignal("signal", name)
+	return unix.Signal(sig), err
 }
 
 // RemoveProcess implements driver.Processes.

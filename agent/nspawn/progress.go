@@ -92,7 +92,8 @@ func (m machine) findProgress(r record) (p progress, err error) {
 	if p.Started, err = p.Leader.started(); err != nil {
 		return p, err
 	}
-	if !p.Leader.runsSameProgram(p.Nspawn) { // systemd was booted
+	p.Capabilities = p.Leader.capabilities()
+	if !p.Leader.runsSameProgram(p.Nspawn) { // it is systemd or muster-init
 		p.Running = true
 		return p, nil
 	}

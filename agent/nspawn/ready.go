@@ -105,7 +105,14 @@ func (s *supervisor) settle() error {
 	if !s.result.ready || s.result.running {
 		return nil
 	}
-	if !s.record.Boot {
+	if s.record.Init != nil {
+		if err := s.startEntrypoint(); errors.Is(err, errMachineEnded) {
+			s.result.ready = false // its output has the reason
+			return nil
+		} else if err != nil {
+			return err
+		}
+	} else if !s.record.Boot {
 		s.openPayload()
 		payload, ok := s.executed()
 		if !ok {
@@ -115,6 +122,7 @@ func (s *supervisor) settle() error {
 		s.progress.Payload = payload
 	}
 	s.result.running, s.progress.Running = true, true
+	s.progress.Capabilities = s.progress.Leader.capabilities()
 	if err := s.setProgress(s.progress); err != nil {
 		return err
 	}
@@ -164,6 +172,9 @@ func terminate(r record, leader process) (bool, error) {
 	if r.Boot {
 		const poweroff = unix.Signal(34 + 4) // SIGRTMIN+4
 		return leader.alive(), leader.signal(poweroff)
+	}
+	if r.Init != nil {
+		return leader.alive(), leader.signal(unix.SIGTERM)
 	}
 	// Process 1 is a stub that ignores SIGTERM. Its children are the payload and orphans.
 	children, err := leader.children()

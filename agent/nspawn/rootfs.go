@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/thread"
 )
 
 // rootfs is the path of the root directory of an image or a machine. Its methods resolve symbolic links as the machine
@@ -127,10 +128,35 @@ func (r rootfs) complete(launch record) error {
 	if err := r.checkMountPoints(launch.Spec.Volumes); err != nil {
 		return err
 	}
+	if launch.Init != nil {
+		return r.completeContainer(launch.Init.Dir)
+	}
 	if len(launch.Command) == 1 && launch.Command[0] == "/"+idleName {
 		return r.installIdle()
 	}
 	return nil
+}
+
+// completeContainer creates /tmp and the working directory if the image lacks them.
+func (r rootfs) completeContainer(dir string) error {
+	if os.Mkdir(string(r)+"/tmp", 0o700) == nil {
+		if err := os.Chmod(string(r)+"/tmp", fs.ModeSticky|0o777); err != nil {
+			return err
+		}
+	}
+	if dir == "" || r.has(dir) {
+		return nil
+	}
+	return thread.Run(func() error {
+		if err := unix.Unshare(unix.CLONE_FS); err != nil {
+			return err
+		}
+		if err := unix.Chroot(string(r)); err != nil {
+			return err
+		}
+		unix.Umask(0o022)
+		return os.MkdirAll(dir, 0o755)
+	})
 }
 
 // checkMountPoints refuses a named volume at or below a file, unless another mount hides that file.

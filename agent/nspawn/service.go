@@ -21,6 +21,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/internal/pid1"
 )
 
 // searchPath is the default PATH.
@@ -45,6 +46,29 @@ type order struct {
 	Env     map[string]string `json:"env"`
 	User    string            `json:"user"`
 	Dir     string            `json:"dir"`
+	Busybox string            `json:"busybox,omitempty"` // path on the host of the tools to add; empty: none
+
+	// Socket is the path of muster-init's socket. Without it, the supervisor forks the process itself.
+	Socket     string    `json:"socket,omitempty"`
+	Kind       pid1.Kind `json:"kind,omitempty"`
+	StopSignal string    `json:"stopSignal,omitempty"`
+}
+
+// child is a process in a machine.
+type child interface {
+	pid() int
+	// wait returns how the process ended, and whether it is known to have ended with its machine.
+	wait() (status syscall.WaitStatus, withMachine bool)
+}
+
+// forked is a child of this process.
+type forked struct{ cmd *exec.Cmd }
+
+func (f forked) pid() int { return f.cmd.Process.Pid }
+
+func (f forked) wait() (syscall.WaitStatus, bool) {
+	_ = f.cmd.Wait()                                            // its status is read from ProcessState
+	return f.cmd.ProcessState.Sys().(syscall.WaitStatus), false //nolint:forcetypeassert // on Linux it is nothing else
 }
 
 // handOver writes an order to a file in memory, for a child process that inherits the file.
@@ -53,6 +77,10 @@ func handOver(order any) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	return inMemory(text)
+}
+
+func inMemory(text []byte) (*os.File, error) {
 	fd, err := unix.MemfdCreate("order", unix.MFD_CLOEXEC)
 	if err != nil {
 		return nil, fmt.Errorf("create the order for the supervisor: %w", err)
@@ -68,10 +96,35 @@ func readOrder(f io.Reader) (o order, err error) {
 	return o, json.NewDecoder(f).Decode(&o)
 }
 
-// start starts the order in a machine, in a group inside the machine's. stdio returns the command with its input and
-// output. A child inherits the group of its parent, so the caller joins the group for the start, and then moves to
-// aside.
-func (o order) start(leader process, group, aside cgroup.Group, stdio func() (*exec.Cmd, error)) (*exec.Cmd, error) {
+// start starts the order in a machine, in a group inside the machine's, and moves the caller to aside. stdio returns
+// the command with its input and output.
+func (o order) start(leader process, group, aside cgroup.Group, stdio func() (*exec.Cmd, error)) (child, error) {
+	if o.Busybox != "" {
+		t, err := readTools(o.Busybox)
+		if err == nil {
+			err = inside(leader, t.install)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if o.Socket == "" {
+		cmd, err := o.fork(leader, group, aside, stdio)
+		return forked{cmd}, err
+	}
+	if err := errors.Join(group.Create(), aside.Join(os.Getpid())); err != nil {
+		return nil, err
+	}
+	c, err := dialInit(o.Socket, initTime)
+	if err != nil {
+		return nil, err
+	}
+	return c, c.start(o, leader, group.Join, stdio)
+}
+
+// fork starts the order as a child of this process. A child inherits the group of its parent, so the caller joins the
+// group for the start.
+func (o order) fork(leader process, group, aside cgroup.Group, stdio func() (*exec.Cmd, error)) (*exec.Cmd, error) {
 	// Files that the agent was started with may be open here. The machine must not get them.
 	if err := unix.CloseRange(logFD+1, math.MaxUint32, unix.CLOSE_RANGE_CLOEXEC); err != nil {
 		return nil, fmt.Errorf("close the agent's files before entering the instance: %w", err)
@@ -108,7 +161,12 @@ func (o order) fill(cmd *exec.Cmd) error {
 		return err
 	}
 	env := map[string]string{"PATH": searchPath, "HOME": who.home, "USER": who.name, "LOGNAME": who.name}
-	maps.Copy(env, o.Env)
+	if o.Socket != "" { // as in Docker
+		env, who = map[string]string{"PATH": searchPath, "HOME": who.home}, who.inContainer(o.User)
+	}
+	if maps.Copy(env, o.Env); o.Busybox != "" {
+		env["PATH"] += ":" + toolsDir
+	}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		cmd.Env = append(cmd.Env, name+"="+env[name])
 	}
@@ -131,6 +189,14 @@ func (o order) fill(cmd *exec.Cmd) error {
 	cmd.SysProcAttr.Setsid = true
 	cmd.SysProcAttr.Credential = &syscall.Credential{Uid: who.uid, Gid: who.gid, Groups: who.groups}
 	return nil
+}
+
+// withImagePath replaces the default directories in the PATH of an artifact by those of the image.
+func withImagePath(path, image string) string {
+	if files, ok := strings.CutSuffix(path, searchPath); ok && strings.HasPrefix(path, driver.ArtifactsDir) {
+		return files + image
+	}
+	return path
 }
 
 // find returns the path of a program. It searches PATH unless the name has a slash.

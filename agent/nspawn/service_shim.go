@@ -61,11 +61,14 @@ func attend(verb, dir string) error {
 }
 
 func (a *attendant) run(ready *os.File) error {
-	cmd, err := a.start()
+	c, err := a.start()
 	if err != nil {
 		return a.finish(nil, err)
 	}
-	a.state.Main, err = identify(cmd.Process.Pid)
+	a.state.Main, err = identify(c.pid())
+	if _, reaps := c.(*initChild); reaps && err != nil { // it has ended already
+		a.state.Main, err = process{PID: c.pid()}, nil
+	}
 	a.state.Started = time.Now()
 	if err == nil {
 		err = a.note()
@@ -76,10 +79,9 @@ func (a *attendant) run(ready *os.File) error {
 	_, _ = ready.WriteString("R") // if the agent has ended, the next one finds the process
 	_ = ready.Close()
 	stop := a.keepBound()
-	_ = cmd.Wait() // its status is read from ProcessState
+	status, withMachine := c.wait()
 	stop()
-	status := cmd.ProcessState.Sys().(syscall.WaitStatus) //nolint:forcetypeassert // on Linux it is nothing else
-	return a.finish(&status, nil)
+	return finishService(a.machine, a.record, serviceEnd{status: &status, withMachine: withMachine})
 }
 
 // note records the supervisor and its process.
@@ -91,7 +93,7 @@ func (a *attendant) note() (err error) {
 }
 
 // start starts the process, with its output in the log.
-func (a *attendant) start() (*exec.Cmd, error) {
+func (a *attendant) start() (child, error) {
 	given := os.NewFile(orderFD, "order")
 	o, err := readOrder(given)
 	if err = errors.Join(err, given.Close()); err != nil {
@@ -154,9 +156,10 @@ func (a *attendant) finish(status *syscall.WaitStatus, failure error) error {
 
 // serviceEnd has what is known about a process that has ended.
 type serviceEnd struct {
-	status    *syscall.WaitStatus // nil: unknown
-	failure   error               // why it could not start
-	restarted bool                // the host was restarted
+	status      *syscall.WaitStatus // nil: unknown
+	failure     error               // why it could not start
+	restarted   bool                // the host was restarted
+	withMachine bool                // its machine was stopped or killed
 }
 
 // serviceEnding describes how a process ended.
@@ -197,7 +200,7 @@ func (m machine) judgeService(r serviceRecord, end serviceEnd) serviceEnding {
 		e.Reason, e.Cause = hostRestarted, driver.Machine
 	case m.stopping():
 		e.Reason, e.Cause = "stopped", driver.Stopped
-	case r.machineEnded(end.status):
+	case end.withMachine, errors.Is(end.failure, errMachineEnded), r.machineEnded(end.status):
 		e.Reason, e.Cause = "ended with its instance", driver.Machine
 	case end.failure != nil:
 		e.Code, e.Reason = nil, muster.Printable(couldNotStart+end.failure.Error(), muster.MaxReasonBytes)

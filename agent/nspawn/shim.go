@@ -39,6 +39,8 @@ type supervisor struct {
 	cmd      *exec.Cmd // nil when adopted
 	payload  int       // pidfd of the payload, -1 when there is none
 	ready    *os.File  // pipe to the launching agent
+
+	entrypoint *initChild // nil: muster-init has started none for this supervisor
 }
 
 // Shim is the hidden command `muster shim VERB DIR`: the supervisor of a machine, or of a process in one. It returns
@@ -183,7 +185,7 @@ func (s *supervisor) start() error {
 		return err
 	}
 	defer console.Close()
-	if text := settings(s.record.Spec.Env); text != "" {
+	if text := settings(s.record.Spec.Env); text != "" && s.record.Init == nil {
 		if err := os.WriteFile(runtimeDir+"/"+s.name+".nspawn", []byte(text), 0o600); err != nil {
 			return err
 		}
@@ -191,6 +193,14 @@ func (s *supervisor) start() error {
 	s.cmd = exec.Command("systemd-nspawn", s.record.arguments(s.path("root"))...)
 	s.cmd.Env = append(os.Environ(), "NOTIFY_SOCKET="+notifySocket().Name)
 	s.cmd.Stdout, s.cmd.Stderr = console, console
+	if s.record.Init != nil {
+		listener, err := s.stageInit(s.record)
+		if err != nil {
+			return err
+		}
+		defer listener.Close()
+		s.cmd.Stdin, s.cmd.Env = listener, append(s.cmd.Env, "SYSTEMD_NSPAWN_TMPFS_TMP=0") // /tmp is the image's
+	}
 	if err := s.startInGroup(); err != nil {
 		return fmt.Errorf("start systemd-nspawn: %w", err)
 	}
@@ -251,6 +261,13 @@ func (s *supervisor) conclude() {
 	if s.cmd != nil {
 		status := s.cmd.ProcessState.Sys().(syscall.WaitStatus) //nolint:forcetypeassert // on Linux it is nothing else
 		s.result.status = &status
+	}
+	if s.entrypoint != nil && s.result.running {
+		_ = s.entrypoint.conn.SetDeadline(time.Now().Add(time.Second))
+		if exit, ok := s.entrypoint.exit(); ok {
+			s.result.status = &exit.Status
+			return
+		}
 	}
 	// systemd-nspawn returns 255 after any signal. Its status is unknown if it is not a child.
 	if status := exitStatus(s.payload); status != nil && (s.cmd == nil || s.result.status.Exited()) {

@@ -22,6 +22,15 @@ type account struct {
 	groups   []uint32
 	name     string
 	home     string
+	unlisted bool // /etc/passwd lacks it
+}
+
+// inContainer gives a user without an entry and a group the group root. Images for any UID rely on that.
+func (a account) inContainer(user string) account {
+	if a.unlisted && a.uid != nobody && !strings.Contains(user, ":") {
+		a.gid, a.groups = 0, []uint32{0}
+	}
+	return a
 }
 
 // lookUp finds a user by NAME or UID, either of them with :GROUP if need be. It reads the files of the machine whose
@@ -60,7 +69,7 @@ func lookUpUser(who string) (account, error) {
 		}
 	}
 	if isNumber {
-		return account{uid: number, gid: number, name: who, home: "/"}, nil
+		return account{uid: number, gid: number, name: who, home: "/", unlisted: true}, nil
 	}
 	return account{}, fmt.Errorf("there is no user %q in the instance: use a name in its /etc/passwd, or a number", who)
 }

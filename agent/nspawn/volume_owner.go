@@ -18,8 +18,9 @@ import (
 type volumeGrant struct {
 	Bind   bind     `json:"bind"`
 	Image  rootfs   `json:"image"`
-	Mounts []string `json:"mounts"` // all mount points of the machine
-	Shared bool     `json:"shared"` // another machine or process that runs can write to it
+	Mounts []string `json:"mounts"`          // all mount points of the machine
+	Shared bool     `json:"shared"`          // another machine or process that runs can write to it
+	Lower  string   `json:"lower,omitempty"` // the layers of Image
 }
 
 // volumeGrants returns the grants for a process that starts in a machine.
@@ -53,7 +54,7 @@ func (d *Driver) volumeGrants(r record, ref driver.ProcessRef) ([]volumeGrant, e
 			return m.Spec.Machine != ref.Machine && m.State != driver.Exited &&
 				slices.ContainsFunc(m.Spec.Volumes, same)
 		})
-		grants = append(grants, volumeGrant{r.Binds[n], rootfs(r.Root), mounts, shared})
+		grants = append(grants, volumeGrant{r.Binds[n], rootfs(r.Root), mounts, shared, r.Lower})
 	}
 	return grants, nil
 }
@@ -96,7 +97,12 @@ func (g volumeGrant) grant(who account) error {
 		return fmt.Errorf("it belongs to user %d, and another service or instance uses it", owner)
 	}
 	s := volumeScan{grant: g, volume: volume, uid: who.uid}
-	if s.source, err = g.Image.dir(g.Bind.At); err != nil {
+	image, done, err := viewImage(string(g.Image), g.Lower)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if s.source, err = image.dir(g.Bind.At); err != nil {
 		return err
 	}
 	if s.source != nil {

@@ -24,6 +24,14 @@ const (
 
 // seedVolumes seeds the empty named volumes of a machine.
 func (d *Driver) seedVolumes(ctx context.Context, r record) error {
+	if len(r.Spec.Volumes) == 0 {
+		return nil
+	}
+	image, done, err := viewImage(r.Root, r.Lower)
+	if err != nil {
+		return err
+	}
+	defer done()
 	for n, v := range r.Spec.Volumes {
 		if v.Name == "" {
 			continue
@@ -32,7 +40,7 @@ func (d *Driver) seedVolumes(ctx context.Context, r record) error {
 		if err != nil {
 			return err
 		}
-		err = r.Binds[n].seed(ctx, rootfs(r.Root))
+		err = r.Binds[n].seed(ctx, image)
 		unlock()
 		if err != nil {
 			return fmt.Errorf("copy %s of the image to the volume %s: %w", v.Path, v.Name, seedError(err, v.Path))

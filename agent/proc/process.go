@@ -126,7 +126,12 @@ func (k *keeper) pass(ctx context.Context, w want) (wait time.Duration, done boo
 	case wantNothing:
 		return 0, true
 	case wantGone:
-		err = k.s.o.Driver.RemoveProcess(ctx, k.ref)
+		if w.stop.Signal != "" {
+			_ = k.halt(ctx, w) // after an error, the process is killed
+		}
+		if err = ctx.Err(); err == nil {
+			err = k.s.o.Driver.RemoveProcess(ctx, k.ref)
+		}
 		done = err == nil
 	case wantStopped:
 		err = k.halt(ctx, w)

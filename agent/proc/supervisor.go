@@ -138,6 +138,11 @@ func (s *Supervisor) Halt(ref driver.ProcessRef, stop driver.Stop) {
 // Drop stops a process and deletes its status and log. Then the Supervisor forgets it.
 func (s *Supervisor) Drop(ref driver.ProcessRef) { s.want(ref, want{kind: wantGone}) }
 
+// StopAndDrop is like Drop. If stop names a signal, the process gets that and the grace period before it is killed.
+func (s *Supervisor) StopAndDrop(ref driver.ProcessRef, stop driver.Stop) {
+	s.want(ref, want{kind: wantGone, stop: stop})
+}
+
 // Forget ends the supervision of a process and leaves the process as it is.
 func (s *Supervisor) Forget(ref driver.ProcessRef) { s.want(ref, want{kind: wantNothing}) }
 

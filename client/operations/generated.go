@@ -829,6 +829,7 @@ func (v *Evidence) GetClockSkew() *time.Duration { return v.ClockSkew }
 func (v *Evidence) GetExitCode() *int { return v.ExitCode }
 
 func (v *Evidence) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -971,6 +972,7 @@ type HeartbeatResponse struct {
 func (v *HeartbeatResponse) GetHeartbeat() *muster.Beat { return v.Heartbeat }
 
 func (v *HeartbeatResponse) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -1042,9 +1044,9 @@ func (v *HeartbeatResponse) __premarshalJSON() (*__premarshalHeartbeatResponse, 
 type Image struct {
 	// The name of the image. A later import can assign it to another archive.
 	Name string `json:"name"`
-	// The SHA-256 digest of the archive in its canonical form.
+	// The SHA-256 digest: of the index or manifest of an OCI image, or of the archive of a file tree in its canonical form.
 	Digest string `json:"digest"`
-	// The size of the compressed archive in bytes.
+	// The size of the compressed archive, or of all layers, in bytes.
 	Size int64 `json:"size"`
 	// The total size of its files in bytes.
 	UnpackedSize int64 `json:"unpackedSize"`
@@ -1058,6 +1060,10 @@ type Image struct {
 	ImportedAt time.Time `json:"importedAt"`
 	// The revision of the last change of this object.
 	Revision int64 `json:"revision"`
+	// The part of `size` that the server stores for other images too.
+	SharedSize int64 `json:"sharedSize"`
+	// The layers and the configuration of an OCI image; null for a file tree.
+	OCI *OCIImage `json:"oci"`
 }
 
 // GetName returns Image.Name, and is useful for accessing the field via an interface.
@@ -1087,6 +1093,12 @@ func (v *Image) GetImportedAt() time.Time { return v.ImportedAt }
 // GetRevision returns Image.Revision, and is useful for accessing the field via an interface.
 func (v *Image) GetRevision() int64 { return v.Revision }
 
+// GetSharedSize returns Image.SharedSize, and is useful for accessing the field via an interface.
+func (v *Image) GetSharedSize() int64 { return v.SharedSize }
+
+// GetOCI returns Image.OCI, and is useful for accessing the field via an interface.
+func (v *Image) GetOCI() *OCIImage { return v.OCI }
+
 // ImageByNameResponse is returned by ImageByName on success.
 type ImageByNameResponse struct {
 	// Returns an image of the server, or null if it does not exist.
@@ -1095,6 +1107,156 @@ type ImageByNameResponse struct {
 
 // GetImage returns ImageByNameResponse.Image, and is useful for accessing the field via an interface.
 func (v *ImageByNameResponse) GetImage() *Image { return v.Image }
+
+// ImageConfig includes the requested fields of the GraphQL type ImageConfig.
+// The GraphQL type's documentation follows.
+//
+// The configuration of an OCI image.
+type ImageConfig struct {
+	// The program to run, with its first arguments.
+	Entrypoint []string `json:"entrypoint"`
+	// The default arguments of the entrypoint, or the whole command if there is no entrypoint.
+	Command []string `json:"command"`
+	// The names of the environment variables.
+	EnvNames []string `json:"envNames"`
+	// The user to run as; empty for root.
+	User string `json:"user"`
+	// The working directory; empty for the root directory.
+	Dir string `json:"dir"`
+	// The signal that asks the process to end; empty for SIGTERM.
+	StopSignal string `json:"stopSignal"`
+	// The exposed ports. The first one is the default port of a service.
+	Ports []muster.ImagePort `json:"ports"`
+	// The directories that get a volume.
+	Volumes []string `json:"volumes"`
+	// The labels, which its instances inherit.
+	Labels muster.Map `json:"labels"`
+	// The health check, which a service without other checks gets.
+	Check *muster.Check `json:"-"`
+}
+
+// GetEntrypoint returns ImageConfig.Entrypoint, and is useful for accessing the field via an interface.
+func (v *ImageConfig) GetEntrypoint() []string { return v.Entrypoint }
+
+// GetCommand returns ImageConfig.Command, and is useful for accessing the field via an interface.
+func (v *ImageConfig) GetCommand() []string { return v.Command }
+
+// GetEnvNames returns ImageConfig.EnvNames, and is useful for accessing the field via an interface.
+func (v *ImageConfig) GetEnvNames() []string { return v.EnvNames }
+
+// GetUser returns ImageConfig.User, and is useful for accessing the field via an interface.
+func (v *ImageConfig) GetUser() string { return v.User }
+
+// GetDir returns ImageConfig.Dir, and is useful for accessing the field via an interface.
+func (v *ImageConfig) GetDir() string { return v.Dir }
+
+// GetStopSignal returns ImageConfig.StopSignal, and is useful for accessing the field via an interface.
+func (v *ImageConfig) GetStopSignal() string { return v.StopSignal }
+
+// GetPorts returns ImageConfig.Ports, and is useful for accessing the field via an interface.
+func (v *ImageConfig) GetPorts() []muster.ImagePort { return v.Ports }
+
+// GetVolumes returns ImageConfig.Volumes, and is useful for accessing the field via an interface.
+func (v *ImageConfig) GetVolumes() []string { return v.Volumes }
+
+// GetLabels returns ImageConfig.Labels, and is useful for accessing the field via an interface.
+func (v *ImageConfig) GetLabels() muster.Map { return v.Labels }
+
+// GetCheck returns ImageConfig.Check, and is useful for accessing the field via an interface.
+func (v *ImageConfig) GetCheck() *muster.Check { return v.Check }
+
+func (v *ImageConfig) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ImageConfig
+		Check json.RawMessage `json:"check"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ImageConfig = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Check
+		src := firstPass.Check
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(muster.Check)
+			err = UnmarshalCheck(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ImageConfig.Check: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalImageConfig struct {
+	Entrypoint []string `json:"entrypoint"`
+
+	Command []string `json:"command"`
+
+	EnvNames []string `json:"envNames"`
+
+	User string `json:"user"`
+
+	Dir string `json:"dir"`
+
+	StopSignal string `json:"stopSignal"`
+
+	Ports []muster.ImagePort `json:"ports"`
+
+	Volumes []string `json:"volumes"`
+
+	Labels muster.Map `json:"labels"`
+
+	Check json.RawMessage `json:"check"`
+}
+
+func (v *ImageConfig) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ImageConfig) __premarshalJSON() (*__premarshalImageConfig, error) {
+	var retval __premarshalImageConfig
+
+	retval.Entrypoint = v.Entrypoint
+	retval.Command = v.Command
+	retval.EnvNames = v.EnvNames
+	retval.User = v.User
+	retval.Dir = v.Dir
+	retval.StopSignal = v.StopSignal
+	retval.Ports = v.Ports
+	retval.Volumes = v.Volumes
+	retval.Labels = v.Labels
+	{
+
+		dst := &retval.Check
+		src := v.Check
+		if src != nil {
+			var err error
+			*dst, err = MarshalCheck(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal ImageConfig.Check: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
 
 // ImageConnection includes the GraphQL fields of ImageConnection requested by the fragment ImageConnection.
 // The GraphQL type's documentation follows.
@@ -1135,6 +1297,60 @@ func (v *ImageEdge) GetCursor() string { return v.Cursor }
 // GetNode returns ImageEdge.Node, and is useful for accessing the field via an interface.
 func (v *ImageEdge) GetNode() *Image { return v.Node }
 
+// ImageLayer includes the requested fields of the GraphQL type ImageLayer.
+// The GraphQL type's documentation follows.
+//
+// A layer of an OCI image.
+type ImageLayer struct {
+	// The SHA-256 digest of its uncompressed tar file.
+	Digest string `json:"digest"`
+	// Its size on the server in bytes.
+	Size int64 `json:"size"`
+}
+
+// GetDigest returns ImageLayer.Digest, and is useful for accessing the field via an interface.
+func (v *ImageLayer) GetDigest() string { return v.Digest }
+
+// GetSize returns ImageLayer.Size, and is useful for accessing the field via an interface.
+func (v *ImageLayer) GetSize() int64 { return v.Size }
+
+// ImagePull includes the requested fields of the GraphQL type ImagePull.
+// The GraphQL type's documentation follows.
+//
+// The progress of a pull.
+type ImagePull struct {
+	// The id of the pull, valid until a minute after its end.
+	ID string `json:"id"`
+	// The reference, with its registry.
+	Reference string `json:"reference"`
+	// The bytes that have arrived.
+	Bytes int64 `json:"bytes"`
+	// The bytes of the layers that the server lacked; 0 while they are unknown.
+	Total int64 `json:"total"`
+	// The error after which the server is retrying; empty for none.
+	Problem string `json:"problem"`
+	// The image; null while the pull continues.
+	Image *Image `json:"image"`
+}
+
+// GetID returns ImagePull.ID, and is useful for accessing the field via an interface.
+func (v *ImagePull) GetID() string { return v.ID }
+
+// GetReference returns ImagePull.Reference, and is useful for accessing the field via an interface.
+func (v *ImagePull) GetReference() string { return v.Reference }
+
+// GetBytes returns ImagePull.Bytes, and is useful for accessing the field via an interface.
+func (v *ImagePull) GetBytes() int64 { return v.Bytes }
+
+// GetTotal returns ImagePull.Total, and is useful for accessing the field via an interface.
+func (v *ImagePull) GetTotal() int64 { return v.Total }
+
+// GetProblem returns ImagePull.Problem, and is useful for accessing the field via an interface.
+func (v *ImagePull) GetProblem() string { return v.Problem }
+
+// GetImage returns ImagePull.Image, and is useful for accessing the field via an interface.
+func (v *ImagePull) GetImage() *Image { return v.Image }
+
 // Instance includes the GraphQL fields of Instance requested by the fragment Instance.
 // The GraphQL type's documentation follows.
 //
@@ -1156,6 +1372,10 @@ type Instance struct {
 	BaseImage string `json:"baseImage"`
 	// The digest of the server's image at the time of placement; empty for a local image of the node.
 	ImageDigest string `json:"imageDigest"`
+	// The entrypoint that replaces that of its OCI image; null for none.
+	Entrypoint []string `json:"entrypoint"`
+	// The Linux capabilities that root had in the instance when it last ran; empty if its node has not reported them.
+	Capabilities []string `json:"capabilities"`
 	// The command that the instance runs; empty for the default of the image.
 	Command []string `json:"command"`
 	// The names of the environment variables. Their values are sent only to the node.
@@ -1229,6 +1449,12 @@ func (v *Instance) GetBaseImage() string { return v.BaseImage }
 
 // GetImageDigest returns Instance.ImageDigest, and is useful for accessing the field via an interface.
 func (v *Instance) GetImageDigest() string { return v.ImageDigest }
+
+// GetEntrypoint returns Instance.Entrypoint, and is useful for accessing the field via an interface.
+func (v *Instance) GetEntrypoint() []string { return v.Entrypoint }
+
+// GetCapabilities returns Instance.Capabilities, and is useful for accessing the field via an interface.
+func (v *Instance) GetCapabilities() []string { return v.Capabilities }
 
 // GetCommand returns Instance.Command, and is useful for accessing the field via an interface.
 func (v *Instance) GetCommand() []string { return v.Command }
@@ -1811,6 +2037,15 @@ type ListRefusalsResponse struct {
 // GetInstance returns ListRefusalsResponse.Instance, and is useful for accessing the field via an interface.
 func (v *ListRefusalsResponse) GetInstance() *ListRefusalsInstance { return v.Instance }
 
+// ListRegistryLoginsResponse is returned by ListRegistryLogins on success.
+type ListRegistryLoginsResponse struct {
+	// Lists the OCI registries for which the server has a login or other settings, sorted by host.
+	RegistryLogins []RegistryLogin `json:"registryLogins"`
+}
+
+// GetRegistryLogins returns ListRegistryLoginsResponse.RegistryLogins, and is useful for accessing the field via an interface.
+func (v *ListRegistryLoginsResponse) GetRegistryLogins() []RegistryLogin { return v.RegistryLogins }
+
 // ListServicesResponse is returned by ListServices on success.
 type ListServicesResponse struct {
 	// Lists services, sorted by the number in their id. Removed services are included only if the filter selects their
@@ -1830,6 +2065,52 @@ type ListVolumesResponse struct {
 
 // GetVolumes returns ListVolumesResponse.Volumes, and is useful for accessing the field via an interface.
 func (v *ListVolumesResponse) GetVolumes() *VolumeConnection { return v.Volumes }
+
+// LoginRegistryLoginRegistryLoginRegistryPayload includes the requested fields of the GraphQL type LoginRegistryPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `loginRegistry`.
+type LoginRegistryLoginRegistryLoginRegistryPayload struct {
+	// The stored settings.
+	Login *RegistryLogin `json:"login"`
+}
+
+// GetLogin returns LoginRegistryLoginRegistryLoginRegistryPayload.Login, and is useful for accessing the field via an interface.
+func (v *LoginRegistryLoginRegistryLoginRegistryPayload) GetLogin() *RegistryLogin { return v.Login }
+
+// LoginRegistryResponse is returned by LoginRegistry on success.
+type LoginRegistryResponse struct {
+	// Stores the login and settings for an OCI registry, after the registry has accepted them.
+	LoginRegistry *LoginRegistryLoginRegistryLoginRegistryPayload `json:"loginRegistry"`
+}
+
+// GetLoginRegistry returns LoginRegistryResponse.LoginRegistry, and is useful for accessing the field via an interface.
+func (v *LoginRegistryResponse) GetLoginRegistry() *LoginRegistryLoginRegistryLoginRegistryPayload {
+	return v.LoginRegistry
+}
+
+// LogoutRegistryLogoutRegistryLogoutRegistryPayload includes the requested fields of the GraphQL type LogoutRegistryPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `logoutRegistry`.
+type LogoutRegistryLogoutRegistryLogoutRegistryPayload struct {
+	// The deleted settings.
+	Login *RegistryLogin `json:"login"`
+}
+
+// GetLogin returns LogoutRegistryLogoutRegistryLogoutRegistryPayload.Login, and is useful for accessing the field via an interface.
+func (v *LogoutRegistryLogoutRegistryLogoutRegistryPayload) GetLogin() *RegistryLogin { return v.Login }
+
+// LogoutRegistryResponse is returned by LogoutRegistry on success.
+type LogoutRegistryResponse struct {
+	// Deletes the login and settings for an OCI registry. Images that were pulled from it remain.
+	LogoutRegistry *LogoutRegistryLogoutRegistryLogoutRegistryPayload `json:"logoutRegistry"`
+}
+
+// GetLogoutRegistry returns LogoutRegistryResponse.LogoutRegistry, and is useful for accessing the field via an interface.
+func (v *LogoutRegistryResponse) GetLogoutRegistry() *LogoutRegistryLogoutRegistryLogoutRegistryPayload {
+	return v.LogoutRegistry
+}
 
 // LookUpRegistrationsResponse is returned by LookUpRegistrations on success.
 type LookUpRegistrationsResponse struct {
@@ -2181,6 +2462,33 @@ type NodeUsageEdge struct {
 // GetNode returns NodeUsageEdge.Node, and is useful for accessing the field via an interface.
 func (v *NodeUsageEdge) GetNode() *NodeUsage { return v.Node }
 
+// OCIImage includes the requested fields of the GraphQL type OCIImage.
+// The GraphQL type's documentation follows.
+//
+// What an OCI image has in addition to a file tree.
+type OCIImage struct {
+	// The reference from which it was pulled, with its registry; empty if it was imported.
+	Reference string `json:"reference"`
+	// The architectures that the server has of it, such as `amd64`.
+	Architectures []string `json:"architectures"`
+	// The configuration, for the first of the architectures.
+	Config ImageConfig `json:"config"`
+	// The layers of all architectures, each once.
+	Layers []ImageLayer `json:"layers"`
+}
+
+// GetReference returns OCIImage.Reference, and is useful for accessing the field via an interface.
+func (v *OCIImage) GetReference() string { return v.Reference }
+
+// GetArchitectures returns OCIImage.Architectures, and is useful for accessing the field via an interface.
+func (v *OCIImage) GetArchitectures() []string { return v.Architectures }
+
+// GetConfig returns OCIImage.Config, and is useful for accessing the field via an interface.
+func (v *OCIImage) GetConfig() ImageConfig { return v.Config }
+
+// GetLayers returns OCIImage.Layers, and is useful for accessing the field via an interface.
+func (v *OCIImage) GetLayers() []ImageLayer { return v.Layers }
+
 // PageInfo includes the GraphQL fields of PageInfo requested by the fragment PageInfo.
 // The GraphQL type's documentation follows.
 //
@@ -2208,6 +2516,29 @@ func (v *PageInfo) GetStartCursor() *string { return v.StartCursor }
 // GetEndCursor returns PageInfo.EndCursor, and is useful for accessing the field via an interface.
 func (v *PageInfo) GetEndCursor() *string { return v.EndCursor }
 
+// PullImagePullImagePullImagePayload includes the requested fields of the GraphQL type PullImagePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `pullImage`.
+type PullImagePullImagePullImagePayload struct {
+	// The progress of the pull.
+	Pull *ImagePull `json:"pull"`
+}
+
+// GetPull returns PullImagePullImagePullImagePayload.Pull, and is useful for accessing the field via an interface.
+func (v *PullImagePullImagePullImagePayload) GetPull() *ImagePull { return v.Pull }
+
+// PullImageResponse is returned by PullImage on success.
+type PullImageResponse struct {
+	// Pulls an image from its OCI registry, for the architectures of the nodes. It returns the progress after at most 5 s,
+	// and the pull continues: repeat the call with its `id` until `image` is set. After a failure or a restart of the
+	// server, a new pull resumes. Errors that concern the image or its registry have the extension `registry`.
+	PullImage *PullImagePullImagePullImagePayload `json:"pullImage"`
+}
+
+// GetPullImage returns PullImageResponse.PullImage, and is useful for accessing the field via an interface.
+func (v *PullImageResponse) GetPullImage() *PullImagePullImagePullImagePayload { return v.PullImage }
+
 // ReadAssignmentsResponse is returned by ReadAssignments on success.
 type ReadAssignmentsResponse struct {
 	// For agents: returns everything that a node has to run.
@@ -2218,6 +2549,7 @@ type ReadAssignmentsResponse struct {
 func (v *ReadAssignmentsResponse) GetAssignments() *muster.Assignments { return v.Assignments }
 
 func (v *ReadAssignmentsResponse) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -2290,6 +2622,16 @@ type ReadClusterHealthResponse struct {
 
 // GetClusterHealth returns ReadClusterHealthResponse.ClusterHealth, and is useful for accessing the field via an interface.
 func (v *ReadClusterHealthResponse) GetClusterHealth() *ClusterHealth { return v.ClusterHealth }
+
+// ReadImageTagResponse is returned by ReadImageTag on success.
+type ReadImageTagResponse struct {
+	// Asks the registry of an image for the present digest of its tag, which takes up to 3 s. Returns null if the image does
+	// not exist or was not pulled by a tag.
+	ImageTag *muster.ImageTag `json:"imageTag"`
+}
+
+// GetImageTag returns ReadImageTagResponse.ImageTag, and is useful for accessing the field via an interface.
+func (v *ReadImageTagResponse) GetImageTag() *muster.ImageTag { return v.ImageTag }
 
 // ReadLastBackupClusterHealth includes the requested fields of the GraphQL type ClusterHealth.
 // The GraphQL type's documentation follows.
@@ -2433,6 +2775,33 @@ func (v *Registration) GetRemove() []string { return v.Remove }
 
 // GetRevision returns Registration.Revision, and is useful for accessing the field via an interface.
 func (v *Registration) GetRevision() int64 { return v.Revision }
+
+// RegistryLogin includes the GraphQL fields of RegistryLogin requested by the fragment RegistryLogin.
+// The GraphQL type's documentation follows.
+//
+// The settings for an OCI registry. No query returns its password.
+type RegistryLogin struct {
+	// The host of the registry, with its port if it has one.
+	Host string `json:"host"`
+	// The user; empty for anonymous access.
+	Username string `json:"username"`
+	// Whether the registry has its own certificate authority.
+	HasCA bool `json:"hasCa"`
+	// Whether plain HTTP is allowed.
+	PlainHTTP bool `json:"plainHttp"`
+}
+
+// GetHost returns RegistryLogin.Host, and is useful for accessing the field via an interface.
+func (v *RegistryLogin) GetHost() string { return v.Host }
+
+// GetUsername returns RegistryLogin.Username, and is useful for accessing the field via an interface.
+func (v *RegistryLogin) GetUsername() string { return v.Username }
+
+// GetHasCA returns RegistryLogin.HasCA, and is useful for accessing the field via an interface.
+func (v *RegistryLogin) GetHasCA() bool { return v.HasCA }
+
+// GetPlainHTTP returns RegistryLogin.PlainHTTP, and is useful for accessing the field via an interface.
+func (v *RegistryLogin) GetPlainHTTP() bool { return v.PlainHTTP }
 
 // ReleaseBrakeReleaseBrakeReleaseBrakePayload includes the requested fields of the GraphQL type ReleaseBrakePayload.
 // The GraphQL type's documentation follows.
@@ -2856,6 +3225,7 @@ func (v *ServerInfo) GetUnhealthyAfter() time.Duration { return v.UnhealthyAfter
 func (v *ServerInfo) GetPruneAfter() time.Duration { return v.PruneAfter }
 
 func (v *ServerInfo) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -3027,6 +3397,8 @@ type Service struct {
 	User string `json:"user"`
 	// The working directory in the instance; empty for the directory of the service's files.
 	Dir string `json:"dir"`
+	// The signal that asks the process to end; empty for SIGTERM.
+	StopSignal string `json:"stopSignal"`
 	// The port of the service in the instance; 0 for none.
 	Port int `json:"port"`
 	// The port of the node that is forwarded to the service; null for none.
@@ -3123,6 +3495,9 @@ func (v *Service) GetUser() string { return v.User }
 // GetDir returns Service.Dir, and is useful for accessing the field via an interface.
 func (v *Service) GetDir() string { return v.Dir }
 
+// GetStopSignal returns Service.StopSignal, and is useful for accessing the field via an interface.
+func (v *Service) GetStopSignal() string { return v.StopSignal }
+
 // GetPort returns Service.Port, and is useful for accessing the field via an interface.
 func (v *Service) GetPort() int { return v.Port }
 
@@ -3208,6 +3583,7 @@ func (v *Service) GetRemovedAt() *time.Time { return v.RemovedAt }
 func (v *Service) GetRevision() int64 { return v.Revision }
 
 func (v *Service) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -3332,6 +3708,8 @@ type __premarshalService struct {
 
 	Dir string `json:"dir"`
 
+	StopSignal string `json:"stopSignal"`
+
 	Port int `json:"port"`
 
 	Publish *muster.Published `json:"publish"`
@@ -3412,6 +3790,7 @@ func (v *Service) __premarshalJSON() (*__premarshalService, error) {
 	retval.EnvNames = v.EnvNames
 	retval.User = v.User
 	retval.Dir = v.Dir
+	retval.StopSignal = v.StopSignal
 	retval.Port = v.Port
 	retval.Publish = v.Publish
 	{
@@ -3726,6 +4105,15 @@ func (v *StopServiceStopServiceStopServicePayload) GetService() *Service { retur
 
 // GetRevision returns StopServiceStopServiceStopServicePayload.Revision, and is useful for accessing the field via an interface.
 func (v *StopServiceStopServiceStopServicePayload) GetRevision() int64 { return v.Revision }
+
+// StoredLayersResponse is returned by StoredLayers on success.
+type StoredLayersResponse struct {
+	// Returns those of the layers that the server has. An import may leave out their files.
+	StoredLayers []string `json:"storedLayers"`
+}
+
+// GetStoredLayers returns StoredLayersResponse.StoredLayers, and is useful for accessing the field via an interface.
+func (v *StoredLayersResponse) GetStoredLayers() []string { return v.StoredLayers }
 
 // TerminateInstanceResponse is returned by TerminateInstance on success.
 type TerminateInstanceResponse struct {
@@ -4377,6 +4765,7 @@ type __CreateJoinTokenInput struct {
 func (v *__CreateJoinTokenInput) GetInput() muster.CreateJoinTokenInput { return v.Input }
 
 func (v *__CreateJoinTokenInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -4447,6 +4836,7 @@ type __CreateSignInInput struct {
 func (v *__CreateSignInInput) GetTtl() time.Duration { return v.Ttl }
 
 func (v *__CreateSignInInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -4517,6 +4907,7 @@ type __DeployServiceInput struct {
 func (v *__DeployServiceInput) GetInput() muster.DeployServiceInput { return v.Input }
 
 func (v *__DeployServiceInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -4595,6 +4986,7 @@ type __DrainNodeInput struct {
 func (v *__DrainNodeInput) GetInput() muster.DrainNodeInput { return v.Input }
 
 func (v *__DrainNodeInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -4741,6 +5133,7 @@ type __LaunchInstanceInput struct {
 func (v *__LaunchInstanceInput) GetInput() muster.LaunchInstanceInput { return v.Input }
 
 func (v *__LaunchInstanceInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -4978,6 +5371,22 @@ func (v *__ListVolumesInput) GetFirst() *int { return v.First }
 // GetAfter returns __ListVolumesInput.After, and is useful for accessing the field via an interface.
 func (v *__ListVolumesInput) GetAfter() *string { return v.After }
 
+// __LoginRegistryInput is used internally by genqlient
+type __LoginRegistryInput struct {
+	Input muster.RegistryLogin `json:"input"`
+}
+
+// GetInput returns __LoginRegistryInput.Input, and is useful for accessing the field via an interface.
+func (v *__LoginRegistryInput) GetInput() muster.RegistryLogin { return v.Input }
+
+// __LogoutRegistryInput is used internally by genqlient
+type __LogoutRegistryInput struct {
+	Host string `json:"host"`
+}
+
+// GetHost returns __LogoutRegistryInput.Host, and is useful for accessing the field via an interface.
+func (v *__LogoutRegistryInput) GetHost() string { return v.Host }
+
 // __LookUpRegistrationsInput is used internally by genqlient
 type __LookUpRegistrationsInput struct {
 	Cluster   *string `json:"cluster"`
@@ -5010,6 +5419,101 @@ type __NodeByIDInput struct {
 // GetId returns __NodeByIDInput.Id, and is useful for accessing the field via an interface.
 func (v *__NodeByIDInput) GetId() string { return v.Id }
 
+// __PullImageInput is used internally by genqlient
+type __PullImageInput struct {
+	Reference string         `json:"reference"`
+	Name      string         `json:"name"`
+	Id        string         `json:"id"`
+	Wait      *time.Duration `json:"-"`
+}
+
+// GetReference returns __PullImageInput.Reference, and is useful for accessing the field via an interface.
+func (v *__PullImageInput) GetReference() string { return v.Reference }
+
+// GetName returns __PullImageInput.Name, and is useful for accessing the field via an interface.
+func (v *__PullImageInput) GetName() string { return v.Name }
+
+// GetId returns __PullImageInput.Id, and is useful for accessing the field via an interface.
+func (v *__PullImageInput) GetId() string { return v.Id }
+
+// GetWait returns __PullImageInput.Wait, and is useful for accessing the field via an interface.
+func (v *__PullImageInput) GetWait() *time.Duration { return v.Wait }
+
+func (v *__PullImageInput) UnmarshalJSON(b []byte) error {
+
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__PullImageInput
+		Wait json.RawMessage `json:"wait"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__PullImageInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Wait
+		src := firstPass.Wait
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(time.Duration)
+			err = UnmarshalDuration(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __PullImageInput.Wait: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__PullImageInput struct {
+	Reference string `json:"reference"`
+
+	Name string `json:"name"`
+
+	Id string `json:"id"`
+
+	Wait json.RawMessage `json:"wait"`
+}
+
+func (v *__PullImageInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__PullImageInput) __premarshalJSON() (*__premarshal__PullImageInput, error) {
+	var retval __premarshal__PullImageInput
+
+	retval.Reference = v.Reference
+	retval.Name = v.Name
+	retval.Id = v.Id
+	{
+
+		dst := &retval.Wait
+		src := v.Wait
+		if src != nil {
+			var err error
+			*dst, err = MarshalDuration(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal __PullImageInput.Wait: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
 // __ReadAssignmentsInput is used internally by genqlient
 type __ReadAssignmentsInput struct {
 	Uid         string `json:"uid"`
@@ -5021,6 +5525,14 @@ func (v *__ReadAssignmentsInput) GetUid() string { return v.Uid }
 
 // GetIncarnation returns __ReadAssignmentsInput.Incarnation, and is useful for accessing the field via an interface.
 func (v *__ReadAssignmentsInput) GetIncarnation() int64 { return v.Incarnation }
+
+// __ReadImageTagInput is used internally by genqlient
+type __ReadImageTagInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __ReadImageTagInput.Name, and is useful for accessing the field via an interface.
+func (v *__ReadImageTagInput) GetName() string { return v.Name }
 
 // __ReadPeerChangesInput is used internally by genqlient
 type __ReadPeerChangesInput struct {
@@ -5059,6 +5571,7 @@ type __RegisterInput struct {
 func (v *__RegisterInput) GetInput() muster.RegisterInput { return v.Input }
 
 func (v *__RegisterInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -5137,6 +5650,7 @@ type __RegisterServiceInput struct {
 func (v *__RegisterServiceInput) GetInput() muster.RegisterServiceInput { return v.Input }
 
 func (v *__RegisterServiceInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -5311,6 +5825,7 @@ func (v *__RotateAccessKeyInput) GetId() string { return v.Id }
 func (v *__RotateAccessKeyInput) GetOverlap() *time.Duration { return v.Overlap }
 
 func (v *__RotateAccessKeyInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -5446,6 +5961,14 @@ type __StopServiceInput struct {
 // GetId returns __StopServiceInput.Id, and is useful for accessing the field via an interface.
 func (v *__StopServiceInput) GetId() string { return v.Id }
 
+// __StoredLayersInput is used internally by genqlient
+type __StoredLayersInput struct {
+	Digests []string `json:"digests"`
+}
+
+// GetDigests returns __StoredLayersInput.Digests, and is useful for accessing the field via an interface.
+func (v *__StoredLayersInput) GetDigests() []string { return v.Digests }
+
 // __TerminateInstanceInput is used internally by genqlient
 type __TerminateInstanceInput struct {
 	Id string `json:"id"`
@@ -5571,6 +6094,8 @@ fragment Instance on Instance {
 	memLimitMb
 	baseImage
 	imageDigest
+	entrypoint
+	capabilities
 	command
 	envNames
 	labels
@@ -5666,6 +6191,7 @@ subscription AgentRequests ($uid: ID!, $incarnation: Int64!) {
 			terminal
 			rows
 			columns
+			tools
 		}
 	}
 }
@@ -6027,6 +6553,7 @@ fragment Service on Service {
 	envNames
 	user
 	dir
+	stopSignal
 	port
 	publish {
 		port
@@ -6048,6 +6575,7 @@ fragment Service on Service {
 		tries
 		pause
 		initialDelay
+		startPeriod
 		failAfter
 		passAfter
 	}
@@ -6452,6 +6980,40 @@ fragment Image on Image {
 	source
 	importedAt
 	revision
+	sharedSize
+	oci {
+		reference
+		architectures
+		config {
+			entrypoint
+			command
+			envNames
+			user
+			dir
+			stopSignal
+			ports {
+				port
+				protocol
+			}
+			volumes
+			labels
+			check {
+				name
+				kind
+				command
+				interval
+				timeout
+				tries
+				startPeriod
+				failAfter
+				passAfter
+			}
+		}
+		layers {
+			digest
+			size
+		}
+	}
 }
 `
 
@@ -6499,6 +7061,8 @@ fragment Instance on Instance {
 	memLimitMb
 	baseImage
 	imageDigest
+	entrypoint
+	capabilities
 	command
 	envNames
 	labels
@@ -6690,6 +7254,8 @@ fragment Instance on Instance {
 	memLimitMb
 	baseImage
 	imageDigest
+	entrypoint
+	capabilities
 	command
 	envNames
 	labels
@@ -6880,6 +7446,8 @@ fragment Instance on Instance {
 	memLimitMb
 	baseImage
 	imageDigest
+	entrypoint
+	capabilities
 	command
 	envNames
 	labels
@@ -7220,6 +7788,40 @@ fragment Image on Image {
 	source
 	importedAt
 	revision
+	sharedSize
+	oci {
+		reference
+		architectures
+		config {
+			entrypoint
+			command
+			envNames
+			user
+			dir
+			stopSignal
+			ports {
+				port
+				protocol
+			}
+			volumes
+			labels
+			check {
+				name
+				kind
+				command
+				interval
+				timeout
+				tries
+				startPeriod
+				failAfter
+				passAfter
+			}
+		}
+		layers {
+			digest
+			size
+		}
+	}
 }
 fragment PageInfo on PageInfo {
 	hasNextPage
@@ -7395,6 +7997,8 @@ fragment Instance on Instance {
 	memLimitMb
 	baseImage
 	imageDigest
+	entrypoint
+	capabilities
 	command
 	envNames
 	labels
@@ -7815,6 +8419,42 @@ func ListRefusals(
 	return data_, err_
 }
 
+// The query executed by ListRegistryLogins.
+const ListRegistryLogins_Operation = `
+query ListRegistryLogins {
+	registryLogins {
+		... RegistryLogin
+	}
+}
+fragment RegistryLogin on RegistryLogin {
+	host
+	username
+	hasCa
+	plainHttp
+}
+`
+
+func ListRegistryLogins(
+	ctx_ context.Context,
+	client_ graphql.Client,
+) (data_ *ListRegistryLoginsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListRegistryLogins",
+		Query:  ListRegistryLogins_Operation,
+	}
+
+	data_ = &ListRegistryLoginsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ListServices.
 const ListServices_Operation = `
 query ListServices ($filter: ServiceFilter, $first: Int, $after: String) {
@@ -7851,6 +8491,7 @@ fragment Service on Service {
 	envNames
 	user
 	dir
+	stopSignal
 	port
 	publish {
 		port
@@ -7872,6 +8513,7 @@ fragment Service on Service {
 		tries
 		pause
 		initialDelay
+		startPeriod
 		failAfter
 		passAfter
 	}
@@ -8027,6 +8669,90 @@ func ListVolumes(
 	}
 
 	data_ = &ListVolumesResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by LoginRegistry.
+const LoginRegistry_Operation = `
+mutation LoginRegistry ($input: LoginRegistryInput!) {
+	loginRegistry(input: $input) {
+		login {
+			... RegistryLogin
+		}
+	}
+}
+fragment RegistryLogin on RegistryLogin {
+	host
+	username
+	hasCa
+	plainHttp
+}
+`
+
+func LoginRegistry(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input muster.RegistryLogin,
+) (data_ *LoginRegistryResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "LoginRegistry",
+		Query:  LoginRegistry_Operation,
+		Variables: &__LoginRegistryInput{
+			Input: input,
+		},
+	}
+
+	data_ = &LoginRegistryResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by LogoutRegistry.
+const LogoutRegistry_Operation = `
+mutation LogoutRegistry ($host: String!) {
+	logoutRegistry(input: {host:$host}) {
+		login {
+			... RegistryLogin
+		}
+	}
+}
+fragment RegistryLogin on RegistryLogin {
+	host
+	username
+	hasCa
+	plainHttp
+}
+`
+
+func LogoutRegistry(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	host string,
+) (data_ *LogoutRegistryResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "LogoutRegistry",
+		Query:  LogoutRegistry_Operation,
+		Variables: &__LogoutRegistryInput{
+			Host: host,
+		},
+	}
+
+	data_ = &LogoutRegistryResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -8204,6 +8930,100 @@ func NodeByID(
 	return data_, err_
 }
 
+// The mutation executed by PullImage.
+const PullImage_Operation = `
+mutation PullImage ($reference: String!, $name: String!, $id: String!, $wait: Duration) {
+	pullImage(input: {reference:$reference,name:$name,id:$id,wait:$wait}) {
+		pull {
+			id
+			reference
+			bytes
+			total
+			problem
+			image {
+				... Image
+			}
+		}
+	}
+}
+fragment Image on Image {
+	name
+	digest
+	size
+	unpackedSize
+	entries
+	boot
+	source
+	importedAt
+	revision
+	sharedSize
+	oci {
+		reference
+		architectures
+		config {
+			entrypoint
+			command
+			envNames
+			user
+			dir
+			stopSignal
+			ports {
+				port
+				protocol
+			}
+			volumes
+			labels
+			check {
+				name
+				kind
+				command
+				interval
+				timeout
+				tries
+				startPeriod
+				failAfter
+				passAfter
+			}
+		}
+		layers {
+			digest
+			size
+		}
+	}
+}
+`
+
+func PullImage(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	reference string,
+	name string,
+	id string,
+	wait *time.Duration,
+) (data_ *PullImageResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PullImage",
+		Query:  PullImage_Operation,
+		Variables: &__PullImageInput{
+			Reference: reference,
+			Name:      name,
+			Id:        id,
+			Wait:      wait,
+		},
+	}
+
+	data_ = &PullImageResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ReadAssignments.
 const ReadAssignments_Operation = `
 query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
@@ -8220,6 +9040,9 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 			name
 			baseImage
 			imageDigest
+			entrypoint
+			idle
+			capabilities
 			command
 			env
 			cpuLimit
@@ -8267,6 +9090,7 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 					tries
 					pause
 					initialDelay
+					startPeriod
 					failAfter
 					passAfter
 				}
@@ -8280,6 +9104,7 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 				}
 				drain
 				missingEnv
+				stopSignal
 				record
 			}
 		}
@@ -8380,6 +9205,41 @@ func ReadClusterHealth(
 	}
 
 	data_ = &ReadClusterHealthResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ReadImageTag.
+const ReadImageTag_Operation = `
+query ReadImageTag ($name: String!) {
+	imageTag(name: $name) {
+		digest
+		problem
+	}
+}
+`
+
+func ReadImageTag(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *ReadImageTagResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReadImageTag",
+		Query:  ReadImageTag_Operation,
+		Variables: &__ReadImageTagInput{
+			Name: name,
+		},
+	}
+
+	data_ = &ReadImageTagResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -8746,6 +9606,7 @@ fragment Service on Service {
 	envNames
 	user
 	dir
+	stopSignal
 	port
 	publish {
 		port
@@ -8767,6 +9628,7 @@ fragment Service on Service {
 		tries
 		pause
 		initialDelay
+		startPeriod
 		failAfter
 		passAfter
 	}
@@ -8917,6 +9779,40 @@ fragment Image on Image {
 	source
 	importedAt
 	revision
+	sharedSize
+	oci {
+		reference
+		architectures
+		config {
+			entrypoint
+			command
+			envNames
+			user
+			dir
+			stopSignal
+			ports {
+				port
+				protocol
+			}
+			volumes
+			labels
+			check {
+				name
+				kind
+				command
+				interval
+				timeout
+				tries
+				startPeriod
+				failAfter
+				passAfter
+			}
+		}
+		layers {
+			digest
+			size
+		}
+	}
 }
 `
 
@@ -9075,6 +9971,7 @@ fragment Service on Service {
 	envNames
 	user
 	dir
+	stopSignal
 	port
 	publish {
 		port
@@ -9096,6 +9993,7 @@ fragment Service on Service {
 		tries
 		pause
 		initialDelay
+		startPeriod
 		failAfter
 		passAfter
 	}
@@ -9295,6 +10193,7 @@ fragment Service on Service {
 	envNames
 	user
 	dir
+	stopSignal
 	port
 	publish {
 		port
@@ -9316,6 +10215,7 @@ fragment Service on Service {
 		tries
 		pause
 		initialDelay
+		startPeriod
 		failAfter
 		passAfter
 	}
@@ -9460,6 +10360,8 @@ fragment Instance on Instance {
 	memLimitMb
 	baseImage
 	imageDigest
+	entrypoint
+	capabilities
 	command
 	envNames
 	labels
@@ -9553,6 +10455,7 @@ fragment Service on Service {
 	envNames
 	user
 	dir
+	stopSignal
 	port
 	publish {
 		port
@@ -9574,6 +10477,7 @@ fragment Service on Service {
 		tries
 		pause
 		initialDelay
+		startPeriod
 		failAfter
 		passAfter
 	}
@@ -9893,6 +10797,7 @@ fragment Service on Service {
 	envNames
 	user
 	dir
+	stopSignal
 	port
 	publish {
 		port
@@ -9914,6 +10819,7 @@ fragment Service on Service {
 		tries
 		pause
 		initialDelay
+		startPeriod
 		failAfter
 		passAfter
 	}
@@ -10089,6 +10995,8 @@ fragment Instance on Instance {
 	memLimitMb
 	baseImage
 	imageDigest
+	entrypoint
+	capabilities
 	command
 	envNames
 	labels
@@ -10182,6 +11090,7 @@ fragment Service on Service {
 	envNames
 	user
 	dir
+	stopSignal
 	port
 	publish {
 		port
@@ -10203,6 +11112,7 @@ fragment Service on Service {
 		tries
 		pause
 		initialDelay
+		startPeriod
 		failAfter
 		passAfter
 	}
@@ -10312,6 +11222,8 @@ fragment Instance on Instance {
 	memLimitMb
 	baseImage
 	imageDigest
+	entrypoint
+	capabilities
 	command
 	envNames
 	labels
@@ -10405,6 +11317,7 @@ fragment Service on Service {
 	envNames
 	user
 	dir
+	stopSignal
 	port
 	publish {
 		port
@@ -10426,6 +11339,7 @@ fragment Service on Service {
 		tries
 		pause
 		initialDelay
+		startPeriod
 		failAfter
 		passAfter
 	}
@@ -10514,6 +11428,38 @@ func StopService(
 	return data_, err_
 }
 
+// The query executed by StoredLayers.
+const StoredLayers_Operation = `
+query StoredLayers ($digests: [String!]!) {
+	storedLayers(digests: $digests)
+}
+`
+
+func StoredLayers(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	digests []string,
+) (data_ *StoredLayersResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "StoredLayers",
+		Query:  StoredLayers_Operation,
+		Variables: &__StoredLayersInput{
+			Digests: digests,
+		},
+	}
+
+	data_ = &StoredLayersResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by TerminateInstance.
 const TerminateInstance_Operation = `
 mutation TerminateInstance ($id: ID!) {
@@ -10535,6 +11481,8 @@ fragment Instance on Instance {
 	memLimitMb
 	baseImage
 	imageDigest
+	entrypoint
+	capabilities
 	command
 	envNames
 	labels
@@ -10841,6 +11789,8 @@ fragment Instance on Instance {
 	memLimitMb
 	baseImage
 	imageDigest
+	entrypoint
+	capabilities
 	command
 	envNames
 	labels
@@ -10889,6 +11839,7 @@ fragment Service on Service {
 	envNames
 	user
 	dir
+	stopSignal
 	port
 	publish {
 		port
@@ -10910,6 +11861,7 @@ fragment Service on Service {
 		tries
 		pause
 		initialDelay
+		startPeriod
 		failAfter
 		passAfter
 	}
@@ -11060,6 +12012,8 @@ fragment Instance on Instance {
 	memLimitMb
 	baseImage
 	imageDigest
+	entrypoint
+	capabilities
 	command
 	envNames
 	labels
@@ -11411,6 +12365,7 @@ fragment Service on Service {
 	envNames
 	user
 	dir
+	stopSignal
 	port
 	publish {
 		port
@@ -11432,6 +12387,7 @@ fragment Service on Service {
 		tries
 		pause
 		initialDelay
+		startPeriod
 		failAfter
 		passAfter
 	}

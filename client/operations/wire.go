@@ -12,7 +12,7 @@ import (
 // spans are the fields that are a time.Duration in the vocabulary, and text such as
 // "10s" on the wire.
 var spans = map[string]bool{
-	"interval": true, "timeout": true, "pause": true, "initialDelay": true,
+	"interval": true, "timeout": true, "pause": true, "initialDelay": true, "startPeriod": true,
 	"backoff": true, "longest": true, "window": true, "stableFor": true, "ttl": true, "drainFor": true, "drain": true,
 }
 

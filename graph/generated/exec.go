@@ -31,6 +31,7 @@ type Config = graphql.Config[ResolverRoot, DirectiveRoot, ComplexityRoot]
 
 type ResolverRoot interface {
 	AccessKey() AccessKeyResolver
+	Image() ImageResolver
 	Instance() InstanceResolver
 	JoinToken() JoinTokenResolver
 	Mutation() MutationResolver
@@ -92,23 +93,26 @@ type ComplexityRoot struct {
 	}
 
 	Assignment struct {
-		Addr        func(childComplexity int) int
-		BaseImage   func(childComplexity int) int
-		CPULimit    func(childComplexity int) int
-		Command     func(childComplexity int) int
-		Desired     func(childComplexity int) int
-		DiskLimitMB func(childComplexity int) int
-		Drain       func(childComplexity int) int
-		Ended       func(childComplexity int) int
-		Env         func(childComplexity int) int
-		Generation  func(childComplexity int) int
-		ID          func(childComplexity int) int
-		ImageDigest func(childComplexity int) int
-		Machine     func(childComplexity int) int
-		MemLimitMB  func(childComplexity int) int
-		Name        func(childComplexity int) int
-		Services    func(childComplexity int) int
-		Volumes     func(childComplexity int) int
+		Addr         func(childComplexity int) int
+		BaseImage    func(childComplexity int) int
+		CPULimit     func(childComplexity int) int
+		Capabilities func(childComplexity int) int
+		Command      func(childComplexity int) int
+		Desired      func(childComplexity int) int
+		DiskLimitMB  func(childComplexity int) int
+		Drain        func(childComplexity int) int
+		Ended        func(childComplexity int) int
+		Entrypoint   func(childComplexity int) int
+		Env          func(childComplexity int) int
+		Generation   func(childComplexity int) int
+		ID           func(childComplexity int) int
+		Idle         func(childComplexity int) int
+		ImageDigest  func(childComplexity int) int
+		Machine      func(childComplexity int) int
+		MemLimitMB   func(childComplexity int) int
+		Name         func(childComplexity int) int
+		Services     func(childComplexity int) int
+		Volumes      func(childComplexity int) int
 	}
 
 	Assignments struct {
@@ -214,6 +218,7 @@ type ComplexityRoot struct {
 		Pause        func(childComplexity int) int
 		Port         func(childComplexity int) int
 		SkipVerify   func(childComplexity int) int
+		StartPeriod  func(childComplexity int) int
 		Status       func(childComplexity int) int
 		TLS          func(childComplexity int) int
 		Timeout      func(childComplexity int) int
@@ -324,6 +329,7 @@ type ComplexityRoot struct {
 		Rows     func(childComplexity int) int
 		Session  func(childComplexity int) int
 		Terminal func(childComplexity int) int
+		Tools    func(childComplexity int) int
 		User     func(childComplexity int) int
 	}
 
@@ -371,10 +377,25 @@ type ComplexityRoot struct {
 		Entries      func(childComplexity int) int
 		ImportedAt   func(childComplexity int) int
 		Name         func(childComplexity int) int
+		OCI          func(childComplexity int) int
 		Revision     func(childComplexity int) int
+		SharedSize   func(childComplexity int) int
 		Size         func(childComplexity int) int
 		Source       func(childComplexity int) int
 		UnpackedSize func(childComplexity int) int
+	}
+
+	ImageConfig struct {
+		Check      func(childComplexity int) int
+		Command    func(childComplexity int) int
+		Dir        func(childComplexity int) int
+		Entrypoint func(childComplexity int) int
+		EnvNames   func(childComplexity int) int
+		Labels     func(childComplexity int) int
+		Ports      func(childComplexity int) int
+		StopSignal func(childComplexity int) int
+		User       func(childComplexity int) int
+		Volumes    func(childComplexity int) int
 	}
 
 	ImageConnection struct {
@@ -388,10 +409,35 @@ type ComplexityRoot struct {
 		Node   func(childComplexity int) int
 	}
 
+	ImageLayer struct {
+		Digest func(childComplexity int) int
+		Size   func(childComplexity int) int
+	}
+
+	ImagePort struct {
+		Port     func(childComplexity int) int
+		Protocol func(childComplexity int) int
+	}
+
+	ImagePull struct {
+		Bytes     func(childComplexity int) int
+		ID        func(childComplexity int) int
+		Image     func(childComplexity int) int
+		Problem   func(childComplexity int) int
+		Reference func(childComplexity int) int
+		Total     func(childComplexity int) int
+	}
+
+	ImageTag struct {
+		Digest  func(childComplexity int) int
+		Problem func(childComplexity int) int
+	}
+
 	Instance struct {
 		Addr             func(childComplexity int) int
 		BaseImage        func(childComplexity int) int
 		CPULimit         func(childComplexity int) int
+		Capabilities     func(childComplexity int) int
 		Changes          func(childComplexity int, first *int) int
 		Command          func(childComplexity int) int
 		CreatedAt        func(childComplexity int) int
@@ -399,6 +445,7 @@ type ComplexityRoot struct {
 		DiskLimitMB      func(childComplexity int) int
 		DrainUntil       func(childComplexity int) int
 		EndedAt          func(childComplexity int) int
+		Entrypoint       func(childComplexity int) int
 		EnvNames         func(childComplexity int) int
 		ExitCode         func(childComplexity int) int
 		Generation       func(childComplexity int) int
@@ -517,6 +564,16 @@ type ComplexityRoot struct {
 		Wait    func(childComplexity int) int
 	}
 
+	LoginRegistryPayload struct {
+		Login    func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
+	LogoutRegistryPayload struct {
+		Login    func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	Mutation struct {
 		AdoptInstance              func(childComplexity int, input AdoptInstanceInput) int
 		AnswerAgentRequest         func(childComplexity int, input muster.AgentAnswerInput) int
@@ -533,6 +590,9 @@ type ComplexityRoot struct {
 		LabelInstance              func(childComplexity int, input muster.LabelInput) int
 		LabelNode                  func(childComplexity int, input muster.LabelInput) int
 		LaunchInstance             func(childComplexity int, input muster.LaunchInstanceInput) int
+		LoginRegistry              func(childComplexity int, input muster.RegistryLogin) int
+		LogoutRegistry             func(childComplexity int, input LogoutRegistryInput) int
+		PullImage                  func(childComplexity int, input muster.PullImageInput) int
 		Register                   func(childComplexity int, input muster.RegisterInput) int
 		RegisterNode               func(childComplexity int, input muster.RegisterNodeInput) int
 		RegisterService            func(childComplexity int, input muster.RegisterServiceInput) int
@@ -634,6 +694,13 @@ type ComplexityRoot struct {
 		Node   func(childComplexity int) int
 	}
 
+	OCIImage struct {
+		Architectures func(childComplexity int) int
+		Config        func(childComplexity int) int
+		Layers        func(childComplexity int) int
+		Reference     func(childComplexity int) int
+	}
+
 	PageInfo struct {
 		EndCursor       func(childComplexity int) int
 		HasNextPage     func(childComplexity int) int
@@ -669,6 +736,11 @@ type ComplexityRoot struct {
 		Protocol func(childComplexity int) int
 	}
 
+	PullImagePayload struct {
+		Pull     func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	Query struct {
 		AccessKeys             func(childComplexity int, first *int, after *string) int
 		Assignments            func(childComplexity int, uid string, incarnation int64) int
@@ -677,6 +749,7 @@ type ComplexityRoot struct {
 		Changes                func(childComplexity int, since *muster.Cursor, objectID *string, first *int) int
 		ClusterHealth          func(childComplexity int) int
 		Image                  func(childComplexity int, name string) int
+		ImageTag               func(childComplexity int, name string) int
 		Images                 func(childComplexity int, first *int, after *string) int
 		Instance               func(childComplexity int, id string) int
 		InstanceTypes          func(childComplexity int) int
@@ -687,9 +760,11 @@ type ComplexityRoot struct {
 		PeerChanges            func(childComplexity int, uid string, incarnation int64, since string) int
 		Peers                  func(childComplexity int, uid string, incarnation int64) int
 		Registrations          func(childComplexity int, cluster *string, protocol *string, service *string, address *string, preferred *bool) int
+		RegistryLogins         func(childComplexity int) int
 		ServerInfo             func(childComplexity int) int
 		Service                func(childComplexity int, id string) int
 		Services               func(childComplexity int, filter *muster.ServiceFilter, first *int, after *string) int
+		StoredLayers           func(childComplexity int, digests []string) int
 		Volumes                func(childComplexity int, nodeID *string, first *int, after *string) int
 		Whoami                 func(childComplexity int) int
 	}
@@ -769,6 +844,13 @@ type ComplexityRoot struct {
 		Complete func(childComplexity int) int
 		Entries  func(childComplexity int) int
 		Revision func(childComplexity int) int
+	}
+
+	RegistryLogin struct {
+		HasCA     func(childComplexity int) int
+		Host      func(childComplexity int) int
+		PlainHTTP func(childComplexity int) int
+		Username  func(childComplexity int) int
 	}
 
 	ReleaseBrakePayload struct {
@@ -905,6 +987,7 @@ type ComplexityRoot struct {
 		StartedAt            func(childComplexity int) int
 		Status               func(childComplexity int) int
 		StatusReason         func(childComplexity int) int
+		StopSignal           func(childComplexity int) int
 		UnhealthyBecause     func(childComplexity int) int
 		User                 func(childComplexity int) int
 		Withheld             func(childComplexity int) int
@@ -929,6 +1012,7 @@ type ComplexityRoot struct {
 		Record     func(childComplexity int) int
 		Restart    func(childComplexity int) int
 		SHA256     func(childComplexity int) int
+		StopSignal func(childComplexity int) int
 		User       func(childComplexity int) int
 	}
 
@@ -1060,6 +1144,9 @@ type AccessKeyResolver interface {
 
 	LastUsedAt(ctx context.Context, obj *muster.AccessKey) (*time.Time, error)
 }
+type ImageResolver interface {
+	SharedSize(ctx context.Context, obj *muster.Image) (int64, error)
+}
 type InstanceResolver interface {
 	Node(ctx context.Context, obj *muster.Instance) (*muster.Node, error)
 
@@ -1091,6 +1178,9 @@ type MutationResolver interface {
 	StopInstance(ctx context.Context, input StopInstanceInput) (*StopInstancePayload, error)
 	RestartInstance(ctx context.Context, input RestartInstanceInput) (*RestartInstancePayload, error)
 	RemoveImage(ctx context.Context, input RemoveImageInput) (*RemoveImagePayload, error)
+	PullImage(ctx context.Context, input muster.PullImageInput) (*PullImagePayload, error)
+	LoginRegistry(ctx context.Context, input muster.RegistryLogin) (*LoginRegistryPayload, error)
+	LogoutRegistry(ctx context.Context, input LogoutRegistryInput) (*LogoutRegistryPayload, error)
 	RemoveVolume(ctx context.Context, input muster.RemoveVolumeInput) (*RemoveVolumePayload, error)
 	DeployService(ctx context.Context, input muster.DeployServiceInput) (*DeployServicePayload, error)
 	RegisterService(ctx context.Context, input muster.RegisterServiceInput) (*RegisterServicePayload, error)
@@ -1137,6 +1227,9 @@ type QueryResolver interface {
 	InstanceTypes(ctx context.Context) ([]*muster.InstanceTypeInfo, error)
 	ClusterHealth(ctx context.Context) (*muster.ClusterHealth, error)
 	Image(ctx context.Context, name string) (*muster.Image, error)
+	ImageTag(ctx context.Context, name string) (*muster.ImageTag, error)
+	StoredLayers(ctx context.Context, digests []string) ([]string, error)
+	RegistryLogins(ctx context.Context) ([]*muster.RegistryLogin, error)
 	Images(ctx context.Context, first *int, after *string) (*muster.ImageConnection, error)
 	Service(ctx context.Context, id string) (*muster.Service, error)
 	Services(ctx context.Context, filter *muster.ServiceFilter, first *int, after *string) (*muster.ServiceConnection, error)
@@ -1388,6 +1481,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Assignment.CPULimit(childComplexity), true
+	case "Assignment.capabilities":
+		if e.ComplexityRoot.Assignment.Capabilities == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Assignment.Capabilities(childComplexity), true
 	case "Assignment.command":
 		if e.ComplexityRoot.Assignment.Command == nil {
 			break
@@ -1418,6 +1517,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Assignment.Ended(childComplexity), true
+	case "Assignment.entrypoint":
+		if e.ComplexityRoot.Assignment.Entrypoint == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Assignment.Entrypoint(childComplexity), true
 	case "Assignment.env":
 		if e.ComplexityRoot.Assignment.Env == nil {
 			break
@@ -1436,6 +1541,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Assignment.ID(childComplexity), true
+	case "Assignment.idle":
+		if e.ComplexityRoot.Assignment.Idle == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Assignment.Idle(childComplexity), true
 	case "Assignment.imageDigest":
 		if e.ComplexityRoot.Assignment.ImageDigest == nil {
 			break
@@ -1898,6 +2009,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Check.SkipVerify(childComplexity), true
+	case "Check.startPeriod":
+		if e.ComplexityRoot.Check.StartPeriod == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Check.StartPeriod(childComplexity), true
 	case "Check.status":
 		if e.ComplexityRoot.Check.Status == nil {
 			break
@@ -2303,6 +2420,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ExecRequest.Terminal(childComplexity), true
+	case "ExecRequest.tools":
+		if e.ComplexityRoot.ExecRequest.Tools == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ExecRequest.Tools(childComplexity), true
 	case "ExecRequest.user":
 		if e.ComplexityRoot.ExecRequest.User == nil {
 			break
@@ -2500,12 +2623,24 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Image.Name(childComplexity), true
+	case "Image.oci":
+		if e.ComplexityRoot.Image.OCI == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Image.OCI(childComplexity), true
 	case "Image.revision":
 		if e.ComplexityRoot.Image.Revision == nil {
 			break
 		}
 
 		return e.ComplexityRoot.Image.Revision(childComplexity), true
+	case "Image.sharedSize":
+		if e.ComplexityRoot.Image.SharedSize == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Image.SharedSize(childComplexity), true
 	case "Image.size":
 		if e.ComplexityRoot.Image.Size == nil {
 			break
@@ -2524,6 +2659,67 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Image.UnpackedSize(childComplexity), true
+
+	case "ImageConfig.check":
+		if e.ComplexityRoot.ImageConfig.Check == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageConfig.Check(childComplexity), true
+	case "ImageConfig.command":
+		if e.ComplexityRoot.ImageConfig.Command == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageConfig.Command(childComplexity), true
+	case "ImageConfig.dir":
+		if e.ComplexityRoot.ImageConfig.Dir == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageConfig.Dir(childComplexity), true
+	case "ImageConfig.entrypoint":
+		if e.ComplexityRoot.ImageConfig.Entrypoint == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageConfig.Entrypoint(childComplexity), true
+	case "ImageConfig.envNames":
+		if e.ComplexityRoot.ImageConfig.EnvNames == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageConfig.EnvNames(childComplexity), true
+	case "ImageConfig.labels":
+		if e.ComplexityRoot.ImageConfig.Labels == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageConfig.Labels(childComplexity), true
+	case "ImageConfig.ports":
+		if e.ComplexityRoot.ImageConfig.Ports == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageConfig.Ports(childComplexity), true
+	case "ImageConfig.stopSignal":
+		if e.ComplexityRoot.ImageConfig.StopSignal == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageConfig.StopSignal(childComplexity), true
+	case "ImageConfig.user":
+		if e.ComplexityRoot.ImageConfig.User == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageConfig.User(childComplexity), true
+	case "ImageConfig.volumes":
+		if e.ComplexityRoot.ImageConfig.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageConfig.Volumes(childComplexity), true
 
 	case "ImageConnection.edges":
 		if e.ComplexityRoot.ImageConnection.Edges == nil {
@@ -2557,6 +2753,82 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.ImageEdge.Node(childComplexity), true
 
+	case "ImageLayer.digest":
+		if e.ComplexityRoot.ImageLayer.Digest == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageLayer.Digest(childComplexity), true
+	case "ImageLayer.size":
+		if e.ComplexityRoot.ImageLayer.Size == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageLayer.Size(childComplexity), true
+
+	case "ImagePort.port":
+		if e.ComplexityRoot.ImagePort.Port == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImagePort.Port(childComplexity), true
+	case "ImagePort.protocol":
+		if e.ComplexityRoot.ImagePort.Protocol == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImagePort.Protocol(childComplexity), true
+
+	case "ImagePull.bytes":
+		if e.ComplexityRoot.ImagePull.Bytes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImagePull.Bytes(childComplexity), true
+	case "ImagePull.id":
+		if e.ComplexityRoot.ImagePull.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImagePull.ID(childComplexity), true
+	case "ImagePull.image":
+		if e.ComplexityRoot.ImagePull.Image == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImagePull.Image(childComplexity), true
+	case "ImagePull.problem":
+		if e.ComplexityRoot.ImagePull.Problem == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImagePull.Problem(childComplexity), true
+	case "ImagePull.reference":
+		if e.ComplexityRoot.ImagePull.Reference == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImagePull.Reference(childComplexity), true
+	case "ImagePull.total":
+		if e.ComplexityRoot.ImagePull.Total == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImagePull.Total(childComplexity), true
+
+	case "ImageTag.digest":
+		if e.ComplexityRoot.ImageTag.Digest == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageTag.Digest(childComplexity), true
+	case "ImageTag.problem":
+		if e.ComplexityRoot.ImageTag.Problem == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ImageTag.Problem(childComplexity), true
+
 	case "Instance.addr":
 		if e.ComplexityRoot.Instance.Addr == nil {
 			break
@@ -2575,6 +2847,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Instance.CPULimit(childComplexity), true
+	case "Instance.capabilities":
+		if e.ComplexityRoot.Instance.Capabilities == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Instance.Capabilities(childComplexity), true
 	case "Instance.changes":
 		if e.ComplexityRoot.Instance.Changes == nil {
 			break
@@ -2622,6 +2900,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Instance.EndedAt(childComplexity), true
+	case "Instance.entrypoint":
+		if e.ComplexityRoot.Instance.Entrypoint == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Instance.Entrypoint(childComplexity), true
 	case "Instance.envNames":
 		if e.ComplexityRoot.Instance.EnvNames == nil {
 			break
@@ -3120,6 +3404,32 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.LogRequest.Wait(childComplexity), true
 
+	case "LoginRegistryPayload.login":
+		if e.ComplexityRoot.LoginRegistryPayload.Login == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LoginRegistryPayload.Login(childComplexity), true
+	case "LoginRegistryPayload.revision":
+		if e.ComplexityRoot.LoginRegistryPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LoginRegistryPayload.Revision(childComplexity), true
+
+	case "LogoutRegistryPayload.login":
+		if e.ComplexityRoot.LogoutRegistryPayload.Login == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogoutRegistryPayload.Login(childComplexity), true
+	case "LogoutRegistryPayload.revision":
+		if e.ComplexityRoot.LogoutRegistryPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.LogoutRegistryPayload.Revision(childComplexity), true
+
 	case "Mutation.adoptInstance":
 		if e.ComplexityRoot.Mutation.AdoptInstance == nil {
 			break
@@ -3285,6 +3595,39 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.LaunchInstance(childComplexity, args["input"].(muster.LaunchInstanceInput)), true
+	case "Mutation.loginRegistry":
+		if e.ComplexityRoot.Mutation.LoginRegistry == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_loginRegistry_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.LoginRegistry(childComplexity, args["input"].(muster.RegistryLogin)), true
+	case "Mutation.logoutRegistry":
+		if e.ComplexityRoot.Mutation.LogoutRegistry == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_logoutRegistry_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.LogoutRegistry(childComplexity, args["input"].(LogoutRegistryInput)), true
+	case "Mutation.pullImage":
+		if e.ComplexityRoot.Mutation.PullImage == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_pullImage_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.PullImage(childComplexity, args["input"].(muster.PullImageInput)), true
 	case "Mutation.register":
 		if e.ComplexityRoot.Mutation.Register == nil {
 			break
@@ -3925,6 +4268,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.NodeEdge.Node(childComplexity), true
 
+	case "OCIImage.architectures":
+		if e.ComplexityRoot.OCIImage.Architectures == nil {
+			break
+		}
+
+		return e.ComplexityRoot.OCIImage.Architectures(childComplexity), true
+	case "OCIImage.config":
+		if e.ComplexityRoot.OCIImage.Config == nil {
+			break
+		}
+
+		return e.ComplexityRoot.OCIImage.Config(childComplexity), true
+	case "OCIImage.layers":
+		if e.ComplexityRoot.OCIImage.Layers == nil {
+			break
+		}
+
+		return e.ComplexityRoot.OCIImage.Layers(childComplexity), true
+	case "OCIImage.reference":
+		if e.ComplexityRoot.OCIImage.Reference == nil {
+			break
+		}
+
+		return e.ComplexityRoot.OCIImage.Reference(childComplexity), true
+
 	case "PageInfo.endCursor":
 		if e.ComplexityRoot.PageInfo.EndCursor == nil {
 			break
@@ -4050,6 +4418,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.Published.Protocol(childComplexity), true
 
+	case "PullImagePayload.pull":
+		if e.ComplexityRoot.PullImagePayload.Pull == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PullImagePayload.Pull(childComplexity), true
+	case "PullImagePayload.revision":
+		if e.ComplexityRoot.PullImagePayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PullImagePayload.Revision(childComplexity), true
+
 	case "Query.accessKeys":
 		if e.ComplexityRoot.Query.AccessKeys == nil {
 			break
@@ -4117,6 +4498,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Image(childComplexity, args["name"].(string)), true
+	case "Query.imageTag":
+		if e.ComplexityRoot.Query.ImageTag == nil {
+			break
+		}
+
+		args, err := ec.field_Query_imageTag_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.ImageTag(childComplexity, args["name"].(string)), true
 	case "Query.images":
 		if e.ComplexityRoot.Query.Images == nil {
 			break
@@ -4218,6 +4610,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Registrations(childComplexity, args["cluster"].(*string), args["protocol"].(*string), args["service"].(*string), args["address"].(*string), args["preferred"].(*bool)), true
+	case "Query.registryLogins":
+		if e.ComplexityRoot.Query.RegistryLogins == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Query.RegistryLogins(childComplexity), true
 	case "Query.serverInfo":
 		if e.ComplexityRoot.Query.ServerInfo == nil {
 			break
@@ -4246,6 +4644,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Services(childComplexity, args["filter"].(*muster.ServiceFilter), args["first"].(*int), args["after"].(*string)), true
+	case "Query.storedLayers":
+		if e.ComplexityRoot.Query.StoredLayers == nil {
+			break
+		}
+
+		args, err := ec.field_Query_storedLayers_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.StoredLayers(childComplexity, args["digests"].([]string)), true
 	case "Query.volumes":
 		if e.ComplexityRoot.Query.Volumes == nil {
 			break
@@ -4589,6 +4998,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Registrations.Revision(childComplexity), true
+
+	case "RegistryLogin.hasCa":
+		if e.ComplexityRoot.RegistryLogin.HasCA == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RegistryLogin.HasCA(childComplexity), true
+	case "RegistryLogin.host":
+		if e.ComplexityRoot.RegistryLogin.Host == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RegistryLogin.Host(childComplexity), true
+	case "RegistryLogin.plainHttp":
+		if e.ComplexityRoot.RegistryLogin.PlainHTTP == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RegistryLogin.PlainHTTP(childComplexity), true
+	case "RegistryLogin.username":
+		if e.ComplexityRoot.RegistryLogin.Username == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RegistryLogin.Username(childComplexity), true
 
 	case "ReleaseBrakePayload.brake":
 		if e.ComplexityRoot.ReleaseBrakePayload.Brake == nil {
@@ -5121,6 +5555,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Service.StatusReason(childComplexity), true
+	case "Service.stopSignal":
+		if e.ComplexityRoot.Service.StopSignal == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Service.StopSignal(childComplexity), true
 	case "Service.unhealthyBecause":
 		if e.ComplexityRoot.Service.UnhealthyBecause == nil {
 			break
@@ -5248,6 +5688,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ServiceAssignment.SHA256(childComplexity), true
+	case "ServiceAssignment.stopSignal":
+		if e.ComplexityRoot.ServiceAssignment.StopSignal == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ServiceAssignment.StopSignal(childComplexity), true
 	case "ServiceAssignment.user":
 		if e.ComplexityRoot.ServiceAssignment.User == nil {
 			break
@@ -5728,10 +6174,13 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("LabelInstanceInput", ec.unmarshalInputLabelInstanceInput),
 			graphql.NewInputUnmarshaler("LabelNodeInput", ec.unmarshalInputLabelNodeInput),
 			graphql.NewInputUnmarshaler("LaunchInstanceInput", ec.unmarshalInputLaunchInstanceInput),
+			graphql.NewInputUnmarshaler("LoginRegistryInput", ec.unmarshalInputLoginRegistryInput),
+			graphql.NewInputUnmarshaler("LogoutRegistryInput", ec.unmarshalInputLogoutRegistryInput),
 			graphql.NewInputUnmarshaler("MachineUsageInput", ec.unmarshalInputMachineUsageInput),
 			graphql.NewInputUnmarshaler("NodeConditionInput", ec.unmarshalInputNodeConditionInput),
 			graphql.NewInputUnmarshaler("NodeFilter", ec.unmarshalInputNodeFilter),
 			graphql.NewInputUnmarshaler("PublishInput", ec.unmarshalInputPublishInput),
+			graphql.NewInputUnmarshaler("PullImageInput", ec.unmarshalInputPullImageInput),
 			graphql.NewInputUnmarshaler("RegisterInput", ec.unmarshalInputRegisterInput),
 			graphql.NewInputUnmarshaler("RegisterNodeInput", ec.unmarshalInputRegisterNodeInput),
 			graphql.NewInputUnmarshaler("RegisterServiceInput", ec.unmarshalInputRegisterServiceInput),
@@ -6006,9 +6455,24 @@ type Query {
   clusterHealth: ClusterHealth @auth(requires: VIEWER)
   "Returns an image of the server, or null if it does not exist."
   image(
-    "The name of the image."
+    "The name of the image, or the reference from which it was pulled."
     name: String!
   ): Image @auth(requires: VIEWER)
+  """
+  Asks the registry of an image for the present digest of its tag, which takes up to 3 s. Returns null if the image does
+  not exist or was not pulled by a tag.
+  """
+  imageTag(
+    "The name of the image."
+    name: String!
+  ): ImageTag @auth(requires: VIEWER)
+  "Returns those of the layers that the server has. An import may leave out their files."
+  storedLayers(
+    "The digests of the uncompressed layers, at most 1,024."
+    digests: [String!]!
+  ): [String!] @auth(requires: OPERATOR)
+  "Lists the OCI registries for which the server has a login or other settings, sorted by host."
+  registryLogins: [RegistryLogin!] @auth(requires: OPERATOR)
   "Lists the images of the server, sorted by name. Nodes can have additional local images."
   images(
     "The maximum number of results, from 1 to 100; 20 by default."
@@ -6224,6 +6688,25 @@ type Mutation {
     "The image."
     input: RemoveImageInput!
   ): RemoveImagePayload @auth(requires: OPERATOR)
+  """
+  Pulls an image from its OCI registry, for the architectures of the nodes. It returns the progress after at most 5 s,
+  and the pull continues: repeat the call with its ` + "`" + `id` + "`" + ` until ` + "`" + `image` + "`" + ` is set. After a failure or a restart of the
+  server, a new pull resumes. Errors that concern the image or its registry have the extension ` + "`" + `registry` + "`" + `.
+  """
+  pullImage(
+    "The image."
+    input: PullImageInput!
+  ): PullImagePayload @auth(requires: OPERATOR)
+  "Stores the login and settings for an OCI registry, after the registry has accepted them."
+  loginRegistry(
+    "The registry and its settings."
+    input: LoginRegistryInput!
+  ): LoginRegistryPayload @auth(requires: OPERATOR)
+  "Deletes the login and settings for an OCI registry. Images that were pulled from it remain."
+  logoutRegistry(
+    "The registry."
+    input: LogoutRegistryInput!
+  ): LogoutRegistryPayload @auth(requires: OPERATOR)
   "Deletes a volume and its data. Fails with CONFLICT while an instance uses the volume."
   removeVolume(
     "The volume."
@@ -6744,6 +7227,10 @@ type Instance {
   baseImage: String!
   "The digest of the server's image at the time of placement; empty for a local image of the node."
   imageDigest: String!
+  "The entrypoint that replaces that of its OCI image; null for none."
+  entrypoint: [String!]
+  "The Linux capabilities that root had in the instance when it last ran; empty if its node has not reported them."
+  capabilities: [String!]!
   "The command that the instance runs; empty for the default of the image."
   command: [String!]!
   "The names of the environment variables. Their values are sent only to the node."
@@ -7228,6 +7715,8 @@ type Service {
     "The maximum number of results, from 1 to 100; 10 by default."
     first: Int = 10
   ): [Change!]!
+  "The signal that asks the process to end; empty for SIGTERM."
+  stopSignal: String!
 }
 
 "The protocol of a published port."
@@ -7274,6 +7763,11 @@ enum CheckKind {
   TCP
   "Expects the service to call ` + "`" + `reportCheck` + "`" + ` at least once in each interval."
   TTL
+  """
+  Runs a command like Docker's HEALTHCHECK: with the environment of the service. Exit code 0 is OK, and any other is
+  CRITICAL.
+  """
+  HEALTHCHECK
 }
 
 "The result of a health check."
@@ -7322,6 +7816,8 @@ type Check {
   failAfter: Int!
   "The number of consecutive successful runs that change the status to OK."
   passAfter: Int!
+  "The time after ` + "`" + `initialDelay` + "`" + ` in which failures do not count until a run passes; at least ` + "`" + `interval` + "`" + `."
+  startPeriod: Duration!
 }
 
 "A health check to add to a service."
@@ -7361,6 +7857,8 @@ input CheckInput {
   failAfter: Int = 1
   "The number of consecutive successful runs that change the status to OK, from 1 to 100."
   passAfter: Int = 1
+  "The time after ` + "`" + `initialDelay` + "`" + ` in which failures do not count until a run passes, at most 24h."
+  startPeriod: Duration = "0s"
 }
 
 "The latest result of a health check."
@@ -7523,7 +8021,10 @@ input DeployServiceInput {
   volumes: [VolumeMountInput!]
   "The labels of the new instance."
   labels: Map
-  "The image of the new instance; ` + "`" + `minimal` + "`" + ` by default."
+  """
+  The image of the new instance, as in ` + "`" + `launchInstance` + "`" + `; ` + "`" + `minimal` + "`" + ` by default. Without ` + "`" + `deployUrl` + "`" + `, the service runs the
+  entrypoint of an OCI image, which also has the defaults of ` + "`" + `command` + "`" + `, ` + "`" + `user` + "`" + `, ` + "`" + `dir` + "`" + `, ` + "`" + `port` + "`" + ` and ` + "`" + `checks` + "`" + `.
+  """
   image: String = ""
   "The node for the new instance: its id or uid."
   nodeId: ID
@@ -7584,6 +8085,14 @@ input DeployServiceInput {
   same object.
   """
   requestId: String = ""
+  "The entrypoint that replaces that of an OCI image, and its command. ` + "`" + `[\"\"]` + "`" + ` is none."
+  entrypoint: [String!]
+  "Linux capabilities to add to the new instance, such as ` + "`" + `NET_ADMIN` + "`" + `."
+  capabilities: [String!]
+  "The signal that asks the process to end, such as ` + "`" + `QUIT` + "`" + `; empty (the default) for that of an OCI image, or ` + "`" + `TERM` + "`" + `."
+  stopSignal: String = ""
+  "Whether to ignore the health check of an OCI image."
+  skipImageCheck: Boolean = false
 }
 
 "The result of ` + "`" + `deployService` + "`" + `."
@@ -7912,10 +8421,14 @@ type LogPiece {
 type Image {
   "The name of the image. A later import can assign it to another archive."
   name: String!
-  "The SHA-256 digest of the archive in its canonical form."
+  "The SHA-256 digest: of the index or manifest of an OCI image, or of the archive of a file tree in its canonical form."
   digest: String!
-  "The size of the compressed archive in bytes."
+  "The size of the compressed archive, or of all layers, in bytes."
   size: Int64!
+  "The part of ` + "`" + `size` + "`" + ` that the server stores for other images too."
+  sharedSize: Int64!
+  "The layers and the configuration of an OCI image; null for a file tree."
+  oci: OCIImage
   "The total size of its files in bytes."
   unpackedSize: Int64!
   "The number of files, directories and links."
@@ -7927,6 +8440,152 @@ type Image {
   "The time of the import."
   importedAt: Time!
   "The revision of the last change of this object."
+  revision: Int64!
+}
+
+"What an OCI image has in addition to a file tree."
+type OCIImage {
+  "The reference from which it was pulled, with its registry; empty if it was imported."
+  reference: String!
+  "The architectures that the server has of it, such as ` + "`" + `amd64` + "`" + `."
+  architectures: [String!]!
+  "The configuration, for the first of the architectures."
+  config: ImageConfig!
+  "The layers of all architectures, each once."
+  layers: [ImageLayer!]!
+}
+
+"A layer of an OCI image."
+type ImageLayer {
+  "The SHA-256 digest of its uncompressed tar file."
+  digest: String!
+  "Its size on the server in bytes."
+  size: Int64!
+}
+
+"The configuration of an OCI image."
+type ImageConfig {
+  "The program to run, with its first arguments."
+  entrypoint: [String!]!
+  "The default arguments of the entrypoint, or the whole command if there is no entrypoint."
+  command: [String!]!
+  "The names of the environment variables."
+  envNames: [String!]!
+  "The user to run as; empty for root."
+  user: String!
+  "The working directory; empty for the root directory."
+  dir: String!
+  "The signal that asks the process to end; empty for SIGTERM."
+  stopSignal: String!
+  "The exposed ports. The first one is the default port of a service."
+  ports: [ImagePort!]!
+  "The directories that get a volume."
+  volumes: [String!]!
+  "The labels, which its instances inherit."
+  labels: Map!
+  "The health check, which a service without other checks gets."
+  check: Check
+}
+
+"A port that an image exposes."
+type ImagePort {
+  "The number of the port."
+  port: Int!
+  "The protocol of the port."
+  protocol: PortProtocol!
+}
+
+"The present state of a tag in its registry."
+type ImageTag {
+  "The digest that the tag has now; empty if it is unknown."
+  digest: String!
+  "Why the digest is unknown; empty if it is known."
+  problem: String!
+}
+
+"The image to pull."
+input PullImageInput {
+  "The reference, such as ` + "`" + `nginx` + "`" + `, ` + "`" + `registry.example/acme/web:1.4` + "`" + ` or ` + "`" + `nginx@sha256:…` + "`" + `."
+  reference: String!
+  "The name to give the image. By default the reference, with the tag ` + "`" + `latest` + "`" + ` if it has none."
+  name: String = ""
+  "The id of a pull to wait for again. If the server no longer knows it, it starts a new one."
+  id: String = ""
+  "The maximum time to wait for the end of the pull; at most and by default 5s."
+  wait: Duration
+}
+
+"The result of ` + "`" + `pullImage` + "`" + `."
+type PullImagePayload {
+  "The progress of the pull."
+  pull: ImagePull
+  "The revision at which the image was committed, or the present one while the pull continues."
+  revision: Int64!
+}
+
+"The progress of a pull."
+type ImagePull {
+  "The id of the pull, valid until a minute after its end."
+  id: String!
+  "The reference, with its registry."
+  reference: String!
+  "The bytes that have arrived."
+  bytes: Int64!
+  "The bytes of the layers that the server lacked; 0 while they are unknown."
+  total: Int64!
+  "The error after which the server is retrying; empty for none."
+  problem: String!
+  "The image; null while the pull continues."
+  image: Image
+}
+
+"The settings for an OCI registry. No query returns its password."
+type RegistryLogin {
+  "The host of the registry, with its port if it has one."
+  host: String!
+  "The user; empty for anonymous access."
+  username: String!
+  "Whether the registry has its own certificate authority."
+  hasCa: Boolean!
+  "Whether plain HTTP is allowed."
+  plainHttp: Boolean!
+}
+
+"The settings for an OCI registry. With neither ` + "`" + `ca` + "`" + ` nor ` + "`" + `plainHttp` + "`" + `, both stay as they were."
+input LoginRegistryInput {
+  "The host of the registry, such as ` + "`" + `docker.io` + "`" + ` or ` + "`" + `registry.example:5000` + "`" + `."
+  host: String!
+  "The user; empty (the default) for anonymous access."
+  username: String = ""
+  "The password or access token of the user."
+  password: String = ""
+  "A refresh token of OAuth 2, for registries that use one instead of a password."
+  identityToken: String = ""
+  "The certificate of the registry's own authority, as PEM."
+  ca: String = ""
+  "Whether to allow plain HTTP, which is not encrypted. Loopback addresses do not need this."
+  plainHttp: Boolean = false
+}
+
+"The result of ` + "`" + `loginRegistry` + "`" + `."
+type LoginRegistryPayload {
+  "The stored settings."
+  login: RegistryLogin
+  "The present revision. Logins are not in the change log."
+  revision: Int64!
+}
+
+"The registry to log out of."
+input LogoutRegistryInput {
+  "The host of the registry."
+  host: String!
+}
+
+"The result of ` + "`" + `logoutRegistry` + "`" + `."
+type LogoutRegistryPayload {
+  "The deleted settings."
+  login: RegistryLogin
+  "The present revision. Logins are not in the change log."
   revision: Int64!
 }
 
@@ -8396,6 +9055,10 @@ input InstanceReportInput {
   diskLimitMb: Int = 0
   "The services in the instance, at most 64."
   services: [ServiceReportInput!]
+  "The capabilities of root in a running instance, as the hex digits of its bounding set."
+  capabilityMask: String = ""
+  "The capabilities that the launch added."
+  addedCapabilities: [String!]
 }
 
 "A service as its agent observes it."
@@ -8493,6 +9156,8 @@ type ExecRequest {
   rows: Int!
   "The number of columns of the terminal."
   columns: Int!
+  "Whether to add a busybox at the end of ` + "`" + `PATH` + "`" + `."
+  tools: Boolean!
 }
 
 "A request to read a log."
@@ -8630,6 +9295,12 @@ type Assignment {
   drain: Duration!
   "The services in the instance."
   services: [ServiceAssignment!]!
+  "The entrypoint that replaces that of an OCI image; null for none."
+  entrypoint: [String!]
+  "Whether the instance was launched for a service, so that the entrypoint of an OCI image must not run."
+  idle: Boolean!
+  "The Linux capabilities to add; null for none."
+  capabilities: [String!]
 }
 
 "The requested state of a service."
@@ -8672,6 +9343,8 @@ type ServiceAssignment {
   missingEnv: [String!]!
   "A description of the service for the registry. The agent stores it and returns it in each report."
   record: String!
+  "The signal that asks the process to end; empty for SIGTERM."
+  stopSignal: String!
 }
 
 "The node to cordon."
@@ -8815,12 +9488,13 @@ input LaunchInstanceInput {
   name: String = ""
   """
   The image to create the instance from: an image of the server or, if there is none of this name, a local image of a
-  node. ` + "`" + `minimal` + "`" + ` by default.
+  node, or else a reference to pull, such as ` + "`" + `nginx` + "`" + ` or ` + "`" + `registry.example/acme/web:1.4` + "`" + `. If the pull takes more than
+  5 s, it continues, and the call fails with UNAVAILABLE and the extension ` + "`" + `pulling` + "`" + `: repeat it. ` + "`" + `minimal` + "`" + ` by default.
   """
   image: String = "minimal"
   """
   The command to run, at most 256 words and 32 KiB. Absent: the init of the image, or a process that only waits if it
-  has none.
+  has none. With an OCI image, it replaces the image's command and follows its entrypoint.
   """
   command: [String!]
   "The environment variables, at most 64 and 32 KiB. No query returns their values."
@@ -8847,6 +9521,10 @@ input LaunchInstanceInput {
   same object.
   """
   requestId: String = ""
+  "The entrypoint that replaces that of an OCI image, and its command. ` + "`" + `[\"\"]` + "`" + ` is none."
+  entrypoint: [String!]
+  "Linux capabilities to add, such as ` + "`" + `NET_ADMIN` + "`" + `."
+  capabilities: [String!]
 }
 
 "The result of ` + "`" + `launchInstance` + "`" + `."
@@ -9432,6 +10110,12 @@ func (ec *executionContext) childFields_Assignment(ctx context.Context, field gr
 		return ec.fieldContext_Assignment_drain(ctx, field)
 	case "services":
 		return ec.fieldContext_Assignment_services(ctx, field)
+	case "entrypoint":
+		return ec.fieldContext_Assignment_entrypoint(ctx, field)
+	case "idle":
+		return ec.fieldContext_Assignment_idle(ctx, field)
+	case "capabilities":
+		return ec.fieldContext_Assignment_capabilities(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Assignment", field.Name)
 }
@@ -9650,6 +10334,8 @@ func (ec *executionContext) childFields_Check(ctx context.Context, field graphql
 		return ec.fieldContext_Check_failAfter(ctx, field)
 	case "passAfter":
 		return ec.fieldContext_Check_passAfter(ctx, field)
+	case "startPeriod":
+		return ec.fieldContext_Check_startPeriod(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Check", field.Name)
 }
@@ -9864,6 +10550,8 @@ func (ec *executionContext) childFields_ExecRequest(ctx context.Context, field g
 		return ec.fieldContext_ExecRequest_rows(ctx, field)
 	case "columns":
 		return ec.fieldContext_ExecRequest_columns(ctx, field)
+	case "tools":
+		return ec.fieldContext_ExecRequest_tools(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ExecRequest", field.Name)
 }
@@ -9952,6 +10640,10 @@ func (ec *executionContext) childFields_Image(ctx context.Context, field graphql
 		return ec.fieldContext_Image_digest(ctx, field)
 	case "size":
 		return ec.fieldContext_Image_size(ctx, field)
+	case "sharedSize":
+		return ec.fieldContext_Image_sharedSize(ctx, field)
+	case "oci":
+		return ec.fieldContext_Image_oci(ctx, field)
 	case "unpackedSize":
 		return ec.fieldContext_Image_unpackedSize(ctx, field)
 	case "entries":
@@ -9966,6 +10658,32 @@ func (ec *executionContext) childFields_Image(ctx context.Context, field graphql
 		return ec.fieldContext_Image_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Image", field.Name)
+}
+
+func (ec *executionContext) childFields_ImageConfig(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "entrypoint":
+		return ec.fieldContext_ImageConfig_entrypoint(ctx, field)
+	case "command":
+		return ec.fieldContext_ImageConfig_command(ctx, field)
+	case "envNames":
+		return ec.fieldContext_ImageConfig_envNames(ctx, field)
+	case "user":
+		return ec.fieldContext_ImageConfig_user(ctx, field)
+	case "dir":
+		return ec.fieldContext_ImageConfig_dir(ctx, field)
+	case "stopSignal":
+		return ec.fieldContext_ImageConfig_stopSignal(ctx, field)
+	case "ports":
+		return ec.fieldContext_ImageConfig_ports(ctx, field)
+	case "volumes":
+		return ec.fieldContext_ImageConfig_volumes(ctx, field)
+	case "labels":
+		return ec.fieldContext_ImageConfig_labels(ctx, field)
+	case "check":
+		return ec.fieldContext_ImageConfig_check(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ImageConfig", field.Name)
 }
 
 func (ec *executionContext) childFields_ImageConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -9990,6 +10708,54 @@ func (ec *executionContext) childFields_ImageEdge(ctx context.Context, field gra
 	return nil, fmt.Errorf("no field named %q was found under type ImageEdge", field.Name)
 }
 
+func (ec *executionContext) childFields_ImageLayer(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "digest":
+		return ec.fieldContext_ImageLayer_digest(ctx, field)
+	case "size":
+		return ec.fieldContext_ImageLayer_size(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ImageLayer", field.Name)
+}
+
+func (ec *executionContext) childFields_ImagePort(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "port":
+		return ec.fieldContext_ImagePort_port(ctx, field)
+	case "protocol":
+		return ec.fieldContext_ImagePort_protocol(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ImagePort", field.Name)
+}
+
+func (ec *executionContext) childFields_ImagePull(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "id":
+		return ec.fieldContext_ImagePull_id(ctx, field)
+	case "reference":
+		return ec.fieldContext_ImagePull_reference(ctx, field)
+	case "bytes":
+		return ec.fieldContext_ImagePull_bytes(ctx, field)
+	case "total":
+		return ec.fieldContext_ImagePull_total(ctx, field)
+	case "problem":
+		return ec.fieldContext_ImagePull_problem(ctx, field)
+	case "image":
+		return ec.fieldContext_ImagePull_image(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ImagePull", field.Name)
+}
+
+func (ec *executionContext) childFields_ImageTag(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "digest":
+		return ec.fieldContext_ImageTag_digest(ctx, field)
+	case "problem":
+		return ec.fieldContext_ImageTag_problem(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ImageTag", field.Name)
+}
+
 func (ec *executionContext) childFields_Instance(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "id":
@@ -10008,6 +10774,10 @@ func (ec *executionContext) childFields_Instance(ctx context.Context, field grap
 		return ec.fieldContext_Instance_baseImage(ctx, field)
 	case "imageDigest":
 		return ec.fieldContext_Instance_imageDigest(ctx, field)
+	case "entrypoint":
+		return ec.fieldContext_Instance_entrypoint(ctx, field)
+	case "capabilities":
+		return ec.fieldContext_Instance_capabilities(ctx, field)
 	case "command":
 		return ec.fieldContext_Instance_command(ctx, field)
 	case "envNames":
@@ -10248,6 +11018,26 @@ func (ec *executionContext) childFields_LogRequest(ctx context.Context, field gr
 	return nil, fmt.Errorf("no field named %q was found under type LogRequest", field.Name)
 }
 
+func (ec *executionContext) childFields_LoginRegistryPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "login":
+		return ec.fieldContext_LoginRegistryPayload_login(ctx, field)
+	case "revision":
+		return ec.fieldContext_LoginRegistryPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type LoginRegistryPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_LogoutRegistryPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "login":
+		return ec.fieldContext_LogoutRegistryPayload_login(ctx, field)
+	case "revision":
+		return ec.fieldContext_LogoutRegistryPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type LogoutRegistryPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_Node(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "id":
@@ -10398,6 +11188,20 @@ func (ec *executionContext) childFields_NodeEdge(ctx context.Context, field grap
 	return nil, fmt.Errorf("no field named %q was found under type NodeEdge", field.Name)
 }
 
+func (ec *executionContext) childFields_OCIImage(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "reference":
+		return ec.fieldContext_OCIImage_reference(ctx, field)
+	case "architectures":
+		return ec.fieldContext_OCIImage_architectures(ctx, field)
+	case "config":
+		return ec.fieldContext_OCIImage_config(ctx, field)
+	case "layers":
+		return ec.fieldContext_OCIImage_layers(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type OCIImage", field.Name)
+}
+
 func (ec *executionContext) childFields_PageInfo(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "hasNextPage":
@@ -10466,6 +11270,16 @@ func (ec *executionContext) childFields_Published(ctx context.Context, field gra
 		return ec.fieldContext_Published_address(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Published", field.Name)
+}
+
+func (ec *executionContext) childFields_PullImagePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "pull":
+		return ec.fieldContext_PullImagePayload_pull(ctx, field)
+	case "revision":
+		return ec.fieldContext_PullImagePayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type PullImagePayload", field.Name)
 }
 
 func (ec *executionContext) childFields_Refusal(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -10620,6 +11434,20 @@ func (ec *executionContext) childFields_Registrations(ctx context.Context, field
 		return ec.fieldContext_Registrations_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Registrations", field.Name)
+}
+
+func (ec *executionContext) childFields_RegistryLogin(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "host":
+		return ec.fieldContext_RegistryLogin_host(ctx, field)
+	case "username":
+		return ec.fieldContext_RegistryLogin_username(ctx, field)
+	case "hasCa":
+		return ec.fieldContext_RegistryLogin_hasCa(ctx, field)
+	case "plainHttp":
+		return ec.fieldContext_RegistryLogin_plainHttp(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RegistryLogin", field.Name)
 }
 
 func (ec *executionContext) childFields_ReleaseBrakePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -10898,6 +11726,8 @@ func (ec *executionContext) childFields_Service(ctx context.Context, field graph
 		return ec.fieldContext_Service_revision(ctx, field)
 	case "changes":
 		return ec.fieldContext_Service_changes(ctx, field)
+	case "stopSignal":
+		return ec.fieldContext_Service_stopSignal(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Service", field.Name)
 }
@@ -10942,6 +11772,8 @@ func (ec *executionContext) childFields_ServiceAssignment(ctx context.Context, f
 		return ec.fieldContext_ServiceAssignment_missingEnv(ctx, field)
 	case "record":
 		return ec.fieldContext_ServiceAssignment_record(ctx, field)
+	case "stopSignal":
+		return ec.fieldContext_ServiceAssignment_stopSignal(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ServiceAssignment", field.Name)
 }
@@ -11528,6 +12360,48 @@ func (ec *executionContext) field_Mutation_launchInstance_args(ctx context.Conte
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_loginRegistry_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (muster.RegistryLogin, error) {
+			return ec.unmarshalNLoginRegistryInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRegistryLogin(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_logoutRegistry_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (LogoutRegistryInput, error) {
+			return ec.unmarshalNLogoutRegistryInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLogoutRegistryInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_pullImage_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (muster.PullImageInput, error) {
+			return ec.unmarshalNPullImageInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPullImageInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_registerNode_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -12018,6 +12892,20 @@ func (ec *executionContext) field_Query_changes_args(ctx context.Context, rawArg
 	return args, nil
 }
 
+func (ec *executionContext) field_Query_imageTag_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "name",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNString2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["name"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Query_image_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -12281,6 +13169,20 @@ func (ec *executionContext) field_Query_services_args(ctx context.Context, rawAr
 		return nil, err
 	}
 	args["after"] = arg2
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_storedLayers_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "digests",
+		func(ctx context.Context, v any) ([]string, error) {
+			return ec.unmarshalNString2ᚕstringᚄ(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["digests"] = arg0
 	return args, nil
 }
 
@@ -12669,7 +13571,6 @@ func (ec *executionContext) _AccessKey_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
 }
@@ -12693,7 +13594,6 @@ func (ec *executionContext) _AccessKey_name(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "String")
 }
@@ -12717,7 +13617,6 @@ func (ec *executionContext) _AccessKey_role(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Role")
 }
@@ -12741,7 +13640,6 @@ func (ec *executionContext) _AccessKey_scope(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_scope(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKey",
@@ -12774,7 +13672,6 @@ func (ec *executionContext) _AccessKey_nodeUid(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_nodeUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
 }
@@ -12798,7 +13695,6 @@ func (ec *executionContext) _AccessKey_parent(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_parent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
 }
@@ -12822,7 +13718,6 @@ func (ec *executionContext) _AccessKey_status(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, true, true, "KeyStatus")
 }
@@ -12846,7 +13741,6 @@ func (ec *executionContext) _AccessKey_createdAt(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -12870,7 +13764,6 @@ func (ec *executionContext) _AccessKey_createdBy(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_createdBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "String")
 }
@@ -12894,7 +13787,6 @@ func (ec *executionContext) _AccessKey_expiresAt(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -12918,7 +13810,6 @@ func (ec *executionContext) _AccessKey_revokedAt(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_revokedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -12942,7 +13833,6 @@ func (ec *executionContext) _AccessKey_lastUsedAt(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_lastUsedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, true, true, "Time")
 }
@@ -12966,7 +13856,6 @@ func (ec *executionContext) _AccessKey_formerUntil(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_formerUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -12990,7 +13879,6 @@ func (ec *executionContext) _AccessKey_revision(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Int64")
 }
@@ -13014,7 +13902,6 @@ func (ec *executionContext) _AccessKeyConnection_edges(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKeyConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKeyConnection",
@@ -13047,7 +13934,6 @@ func (ec *executionContext) _AccessKeyConnection_pageInfo(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKeyConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKeyConnection",
@@ -13080,7 +13966,6 @@ func (ec *executionContext) _AccessKeyConnection_totalCount(ctx context.Context,
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKeyConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKeyConnection", field, true, false, "Int")
 }
@@ -13104,7 +13989,6 @@ func (ec *executionContext) _AccessKeyEdge_cursor(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKeyEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKeyEdge", field, false, false, "String")
 }
@@ -13128,7 +14012,6 @@ func (ec *executionContext) _AccessKeyEdge_node(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKeyEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKeyEdge",
@@ -13161,7 +14044,6 @@ func (ec *executionContext) _AdoptInstancePayload_instance(ctx context.Context, 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AdoptInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AdoptInstancePayload",
@@ -13194,7 +14076,6 @@ func (ec *executionContext) _AdoptInstancePayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AdoptInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AdoptInstancePayload", field, false, false, "Int64")
 }
@@ -13218,7 +14099,6 @@ func (ec *executionContext) _AgentRequest_id(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AgentRequest_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AgentRequest", field, false, false, "Int64")
 }
@@ -13242,7 +14122,6 @@ func (ec *executionContext) _AgentRequest_log(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AgentRequest_log(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AgentRequest",
@@ -13275,7 +14154,6 @@ func (ec *executionContext) _AgentRequest_check(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AgentRequest_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AgentRequest",
@@ -13308,7 +14186,6 @@ func (ec *executionContext) _AgentRequest_exec(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AgentRequest_exec(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AgentRequest",
@@ -13341,7 +14218,6 @@ func (ec *executionContext) _AnswerAgentRequestPayload_wanted(ctx context.Contex
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AnswerAgentRequestPayload_wanted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AnswerAgentRequestPayload", field, false, false, "Boolean")
 }
@@ -13365,7 +14241,6 @@ func (ec *executionContext) _Assignment_id(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "ID")
 }
@@ -13389,7 +14264,6 @@ func (ec *executionContext) _Assignment_generation(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int64")
 }
@@ -13413,7 +14287,6 @@ func (ec *executionContext) _Assignment_machine(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -13437,7 +14310,6 @@ func (ec *executionContext) _Assignment_desired(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "DesiredStatus")
 }
@@ -13461,7 +14333,6 @@ func (ec *executionContext) _Assignment_ended(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_ended(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Boolean")
 }
@@ -13485,7 +14356,6 @@ func (ec *executionContext) _Assignment_name(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -13509,7 +14379,6 @@ func (ec *executionContext) _Assignment_baseImage(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_baseImage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -13533,7 +14402,6 @@ func (ec *executionContext) _Assignment_imageDigest(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_imageDigest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -13557,7 +14425,6 @@ func (ec *executionContext) _Assignment_command(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -13581,7 +14448,6 @@ func (ec *executionContext) _Assignment_env(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Map")
 }
@@ -13605,7 +14471,6 @@ func (ec *executionContext) _Assignment_cpuLimit(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int")
 }
@@ -13629,7 +14494,6 @@ func (ec *executionContext) _Assignment_memLimitMb(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int")
 }
@@ -13653,7 +14517,6 @@ func (ec *executionContext) _Assignment_addr(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -13677,7 +14540,6 @@ func (ec *executionContext) _Assignment_volumes(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignment",
@@ -13710,7 +14572,6 @@ func (ec *executionContext) _Assignment_diskLimitMb(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_diskLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int")
 }
@@ -13734,7 +14595,6 @@ func (ec *executionContext) _Assignment_drain(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_drain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Duration")
 }
@@ -13758,7 +14618,6 @@ func (ec *executionContext) _Assignment_services(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignment",
@@ -13770,6 +14629,75 @@ func (ec *executionContext) fieldContext_Assignment_services(_ context.Context, 
 		},
 	}
 	return fc, nil
+}
+
+func (ec *executionContext) _Assignment_entrypoint(ctx context.Context, field graphql.CollectedField, obj *muster.Assignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Assignment_entrypoint(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Entrypoint, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_Assignment_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
+}
+
+func (ec *executionContext) _Assignment_idle(ctx context.Context, field graphql.CollectedField, obj *muster.Assignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Assignment_idle(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Idle, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_Assignment_idle(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Assignment_capabilities(ctx context.Context, field graphql.CollectedField, obj *muster.Assignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Assignment_capabilities(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Capabilities, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_Assignment_capabilities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
 
 func (ec *executionContext) _Assignments_epoch(ctx context.Context, field graphql.CollectedField, obj *muster.Assignments) (ret graphql.Marshaler) {
@@ -13791,7 +14719,6 @@ func (ec *executionContext) _Assignments_epoch(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignments_epoch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
 }
@@ -13815,7 +14742,6 @@ func (ec *executionContext) _Assignments_desiredRevision(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignments_desiredRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "Int64")
 }
@@ -13839,7 +14765,6 @@ func (ec *executionContext) _Assignments_subnet(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignments_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
 }
@@ -13863,7 +14788,6 @@ func (ec *executionContext) _Assignments_instances(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignments_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignments",
@@ -13896,7 +14820,6 @@ func (ec *executionContext) _Assignments_removeVolumes(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignments_removeVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
 }
@@ -13920,7 +14843,6 @@ func (ec *executionContext) _AuditConnection_edges(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AuditConnection",
@@ -13953,7 +14875,6 @@ func (ec *executionContext) _AuditConnection_pageInfo(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AuditConnection",
@@ -13986,7 +14907,6 @@ func (ec *executionContext) _AuditEdge_cursor(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEdge", field, false, false, "String")
 }
@@ -14010,7 +14930,6 @@ func (ec *executionContext) _AuditEdge_node(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AuditEdge",
@@ -14043,7 +14962,6 @@ func (ec *executionContext) _AuditEntry_at(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "Time")
 }
@@ -14067,7 +14985,6 @@ func (ec *executionContext) _AuditEntry_key(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "ID")
 }
@@ -14091,7 +15008,6 @@ func (ec *executionContext) _AuditEntry_name(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -14115,7 +15031,6 @@ func (ec *executionContext) _AuditEntry_addr(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -14139,7 +15054,6 @@ func (ec *executionContext) _AuditEntry_action(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -14163,7 +15077,6 @@ func (ec *executionContext) _AuditEntry_target(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -14187,7 +15100,6 @@ func (ec *executionContext) _AuditEntry_outcome(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_outcome(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -14211,7 +15123,6 @@ func (ec *executionContext) _AuditEntry_reason(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -14235,7 +15146,6 @@ func (ec *executionContext) _AuditEntry_count(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "Int")
 }
@@ -14259,7 +15169,6 @@ func (ec *executionContext) _Backup_at(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Backup_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "Time")
 }
@@ -14283,7 +15192,6 @@ func (ec *executionContext) _Backup_revision(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Backup_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "Int64")
 }
@@ -14307,7 +15215,6 @@ func (ec *executionContext) _Backup_size(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Backup_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "Int64")
 }
@@ -14331,7 +15238,6 @@ func (ec *executionContext) _Backup_target(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Backup_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "String")
 }
@@ -14355,7 +15261,6 @@ func (ec *executionContext) _Brake_state(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Brake_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "ConditionStatus")
 }
@@ -14379,7 +15284,6 @@ func (ec *executionContext) _Brake_reason(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Brake_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "String")
 }
@@ -14403,7 +15307,6 @@ func (ec *executionContext) _Brake_since(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Brake_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "Time")
 }
@@ -14427,7 +15330,6 @@ func (ec *executionContext) _Brake_releasesAt(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Brake_releasesAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "Time")
 }
@@ -14451,7 +15353,6 @@ func (ec *executionContext) _Capacity_cpuPercent(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Capacity_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Capacity", field, false, false, "Int")
 }
@@ -14475,7 +15376,6 @@ func (ec *executionContext) _Capacity_memoryMb(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Capacity_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Capacity", field, false, false, "Int")
 }
@@ -14499,7 +15399,6 @@ func (ec *executionContext) _Capacity_instances(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Capacity_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Capacity", field, false, false, "Int")
 }
@@ -14523,7 +15422,6 @@ func (ec *executionContext) _CertificateAuthority_pin(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CertificateAuthority_pin(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "String")
 }
@@ -14547,7 +15445,6 @@ func (ec *executionContext) _CertificateAuthority_notBefore(ctx context.Context,
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CertificateAuthority_notBefore(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Time")
 }
@@ -14571,7 +15468,6 @@ func (ec *executionContext) _CertificateAuthority_notAfter(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CertificateAuthority_notAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Time")
 }
@@ -14595,7 +15491,6 @@ func (ec *executionContext) _CertificateAuthority_issues(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CertificateAuthority_issues(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Boolean")
 }
@@ -14619,7 +15514,6 @@ func (ec *executionContext) _CertificateAuthority_certificate(ctx context.Contex
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CertificateAuthority_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "String")
 }
@@ -14643,7 +15537,6 @@ func (ec *executionContext) _Change_revision(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Int64")
 }
@@ -14667,7 +15560,6 @@ func (ec *executionContext) _Change_cursor(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, true, false, "Cursor")
 }
@@ -14691,7 +15583,6 @@ func (ec *executionContext) _Change_at(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Time")
 }
@@ -14715,7 +15606,6 @@ func (ec *executionContext) _Change_kind(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "ChangeKind")
 }
@@ -14739,7 +15629,6 @@ func (ec *executionContext) _Change_objectId(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "ID")
 }
@@ -14763,7 +15652,6 @@ func (ec *executionContext) _Change_reason(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -14787,7 +15675,6 @@ func (ec *executionContext) _Change_actor(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -14811,7 +15698,6 @@ func (ec *executionContext) _Change_actorKey(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "ID")
 }
@@ -14835,7 +15721,6 @@ func (ec *executionContext) _Change_actorAddr(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -14859,7 +15744,6 @@ func (ec *executionContext) _Change_previousStatus(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -14883,7 +15767,6 @@ func (ec *executionContext) _Change_status(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -14907,7 +15790,6 @@ func (ec *executionContext) _Change_previousRevision(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_previousRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Int64")
 }
@@ -14931,7 +15813,6 @@ func (ec *executionContext) _Change_deleted(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_deleted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Boolean")
 }
@@ -14955,7 +15836,6 @@ func (ec *executionContext) _Change_node(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -14988,7 +15868,6 @@ func (ec *executionContext) _Change_instance(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -15021,7 +15900,6 @@ func (ec *executionContext) _Change_service(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -15054,7 +15932,6 @@ func (ec *executionContext) _Change_condition(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_condition(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -15087,7 +15964,6 @@ func (ec *executionContext) _Change_image(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -15120,7 +15996,6 @@ func (ec *executionContext) _ChangeConnection_edges(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ChangeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ChangeConnection",
@@ -15153,7 +16028,6 @@ func (ec *executionContext) _ChangeConnection_pageInfo(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ChangeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ChangeConnection",
@@ -15186,7 +16060,6 @@ func (ec *executionContext) _ChangeConnection_oldest(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ChangeConnection_oldest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ChangeConnection", field, false, false, "Cursor")
 }
@@ -15210,7 +16083,6 @@ func (ec *executionContext) _ChangeEdge_cursor(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ChangeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ChangeEdge", field, false, false, "Cursor")
 }
@@ -15234,7 +16106,6 @@ func (ec *executionContext) _ChangeEdge_node(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ChangeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ChangeEdge",
@@ -15267,7 +16138,6 @@ func (ec *executionContext) _Check_name(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -15291,7 +16161,6 @@ func (ec *executionContext) _Check_kind(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "CheckKind")
 }
@@ -15315,7 +16184,6 @@ func (ec *executionContext) _Check_command(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -15339,7 +16207,6 @@ func (ec *executionContext) _Check_port(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -15363,7 +16230,6 @@ func (ec *executionContext) _Check_path(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -15387,7 +16253,6 @@ func (ec *executionContext) _Check_tls(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_tls(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Boolean")
 }
@@ -15411,7 +16276,6 @@ func (ec *executionContext) _Check_skipVerify(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_skipVerify(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Boolean")
 }
@@ -15435,7 +16299,6 @@ func (ec *executionContext) _Check_status(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -15459,7 +16322,6 @@ func (ec *executionContext) _Check_body(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_body(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -15483,7 +16345,6 @@ func (ec *executionContext) _Check_interval(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_interval(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -15507,7 +16368,6 @@ func (ec *executionContext) _Check_timeout(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_timeout(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -15531,7 +16391,6 @@ func (ec *executionContext) _Check_tries(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_tries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -15555,7 +16414,6 @@ func (ec *executionContext) _Check_pause(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_pause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -15579,7 +16437,6 @@ func (ec *executionContext) _Check_initialDelay(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_initialDelay(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -15603,7 +16460,6 @@ func (ec *executionContext) _Check_failAfter(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_failAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -15627,9 +16483,31 @@ func (ec *executionContext) _Check_passAfter(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_passAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Check_startPeriod(ctx context.Context, field graphql.CollectedField, obj *muster.Check) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Check_startPeriod(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StartPeriod, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_Check_startPeriod(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
 
 func (ec *executionContext) _CheckRequest_service(ctx context.Context, field graphql.CollectedField, obj *muster.CheckRequest) (ret graphql.Marshaler) {
@@ -15651,7 +16529,6 @@ func (ec *executionContext) _CheckRequest_service(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckRequest_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "ID")
 }
@@ -15675,7 +16552,6 @@ func (ec *executionContext) _CheckRequest_check(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckRequest_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "String")
 }
@@ -15699,7 +16575,6 @@ func (ec *executionContext) _CheckRequest_status(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckRequest_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "CheckStatus")
 }
@@ -15723,7 +16598,6 @@ func (ec *executionContext) _CheckRequest_output(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckRequest_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "String")
 }
@@ -15747,7 +16621,6 @@ func (ec *executionContext) _CheckResult_name(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckResult_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "String")
 }
@@ -15771,7 +16644,6 @@ func (ec *executionContext) _CheckResult_status(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckResult_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "CheckStatus")
 }
@@ -15795,7 +16667,6 @@ func (ec *executionContext) _CheckResult_since(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckResult_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "Time")
 }
@@ -15819,7 +16690,6 @@ func (ec *executionContext) _CheckResult_output(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckResult_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "String")
 }
@@ -15843,7 +16713,6 @@ func (ec *executionContext) _CheckResult_at(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckResult_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "Time")
 }
@@ -15867,7 +16736,6 @@ func (ec *executionContext) _ClusterHealth_status(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ClusterHealth", field, false, false, "HealthStatus")
 }
@@ -15891,7 +16759,6 @@ func (ec *executionContext) _ClusterHealth_degradedBecause(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_degradedBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -15924,7 +16791,6 @@ func (ec *executionContext) _ClusterHealth_nodes(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -15957,7 +16823,6 @@ func (ec *executionContext) _ClusterHealth_instances(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -15990,7 +16855,6 @@ func (ec *executionContext) _ClusterHealth_conditions(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_conditions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -16023,7 +16887,6 @@ func (ec *executionContext) _ClusterHealth_nodeConditions(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_nodeConditions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -16056,7 +16919,6 @@ func (ec *executionContext) _ClusterHealth_brake(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_brake(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -16089,7 +16951,6 @@ func (ec *executionContext) _ClusterHealth_revision(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ClusterHealth", field, false, false, "Int64")
 }
@@ -16113,7 +16974,6 @@ func (ec *executionContext) _ClusterHealth_lastBackup(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_lastBackup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -16146,7 +17006,6 @@ func (ec *executionContext) _Condition_name(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Condition_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "ConditionName")
 }
@@ -16170,7 +17029,6 @@ func (ec *executionContext) _Condition_status(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Condition_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "ConditionStatus")
 }
@@ -16194,7 +17052,6 @@ func (ec *executionContext) _Condition_reason(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Condition_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "String")
 }
@@ -16218,7 +17075,6 @@ func (ec *executionContext) _Condition_since(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Condition_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "Time")
 }
@@ -16242,7 +17098,6 @@ func (ec *executionContext) _Condition_until(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Condition_until(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "Time")
 }
@@ -16266,7 +17121,6 @@ func (ec *executionContext) _CordonNodePayload_node(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CordonNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CordonNodePayload",
@@ -16299,7 +17153,6 @@ func (ec *executionContext) _CordonNodePayload_revision(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CordonNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CordonNodePayload", field, false, false, "Int64")
 }
@@ -16323,7 +17176,6 @@ func (ec *executionContext) _CreateAccessKeyPayload_accessKey(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CreateAccessKeyPayload",
@@ -16356,7 +17208,6 @@ func (ec *executionContext) _CreateAccessKeyPayload_text(ctx context.Context, fi
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateAccessKeyPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateAccessKeyPayload", field, false, false, "String")
 }
@@ -16380,7 +17231,6 @@ func (ec *executionContext) _CreateAccessKeyPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateAccessKeyPayload", field, false, false, "Int64")
 }
@@ -16404,7 +17254,6 @@ func (ec *executionContext) _CreateJoinTokenPayload_joinToken(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateJoinTokenPayload_joinToken(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CreateJoinTokenPayload",
@@ -16437,7 +17286,6 @@ func (ec *executionContext) _CreateJoinTokenPayload_text(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateJoinTokenPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateJoinTokenPayload", field, false, false, "String")
 }
@@ -16461,7 +17309,6 @@ func (ec *executionContext) _CreateJoinTokenPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateJoinTokenPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateJoinTokenPayload", field, false, false, "Int64")
 }
@@ -16485,7 +17332,6 @@ func (ec *executionContext) _CreateSignInPayload_path(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateSignInPayload_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "String")
 }
@@ -16509,7 +17355,6 @@ func (ec *executionContext) _CreateSignInPayload_expiresAt(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateSignInPayload_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "Time")
 }
@@ -16533,7 +17378,6 @@ func (ec *executionContext) _DegradedReason_code(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DegradedReason_code(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "String")
 }
@@ -16557,7 +17401,6 @@ func (ec *executionContext) _DegradedReason_objects(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DegradedReason_objects(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "ID")
 }
@@ -16581,7 +17424,6 @@ func (ec *executionContext) _DegradedReason_count(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DegradedReason_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "Int")
 }
@@ -16605,7 +17447,6 @@ func (ec *executionContext) _DegradedReason_message(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DegradedReason_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "String")
 }
@@ -16629,7 +17470,6 @@ func (ec *executionContext) _DeployServicePayload_service(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeployServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployServicePayload",
@@ -16662,7 +17502,6 @@ func (ec *executionContext) _DeployServicePayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeployServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DeployServicePayload", field, false, false, "Int64")
 }
@@ -16686,7 +17525,6 @@ func (ec *executionContext) _DeregisterPayload_registration(ctx context.Context,
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeregisterPayload_registration(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeregisterPayload",
@@ -16719,7 +17557,6 @@ func (ec *executionContext) _DeregisterPayload_revision(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeregisterPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DeregisterPayload", field, false, false, "Int64")
 }
@@ -16743,7 +17580,6 @@ func (ec *executionContext) _Drain_since(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Drain_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
 }
@@ -16767,7 +17603,6 @@ func (ec *executionContext) _Drain_deadline(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Drain_deadline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
 }
@@ -16791,7 +17626,6 @@ func (ec *executionContext) _Drain_stopping(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Drain_stopping(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Boolean")
 }
@@ -16815,7 +17649,6 @@ func (ec *executionContext) _Drain_done(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Drain_done(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
 }
@@ -16839,7 +17672,6 @@ func (ec *executionContext) _DrainNodePayload_node(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_DrainNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DrainNodePayload",
@@ -16872,7 +17704,6 @@ func (ec *executionContext) _DrainNodePayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DrainNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DrainNodePayload", field, false, false, "Int64")
 }
@@ -16896,7 +17727,6 @@ func (ec *executionContext) _Evidence_reason(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Evidence_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "String")
 }
@@ -16920,7 +17750,6 @@ func (ec *executionContext) _Evidence_lastBeat(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Evidence_lastBeat(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Time")
 }
@@ -16944,7 +17773,6 @@ func (ec *executionContext) _Evidence_silence(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Evidence_silence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Duration")
 }
@@ -16968,7 +17796,6 @@ func (ec *executionContext) _Evidence_missedBeats(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Evidence_missedBeats(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Int")
 }
@@ -16992,7 +17819,6 @@ func (ec *executionContext) _Evidence_clockSkew(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Evidence_clockSkew(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Duration")
 }
@@ -17016,7 +17842,6 @@ func (ec *executionContext) _Evidence_exitCode(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Evidence_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Int")
 }
@@ -17040,7 +17865,6 @@ func (ec *executionContext) _ExecRequest_session(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_session(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "ID")
 }
@@ -17064,7 +17888,6 @@ func (ec *executionContext) _ExecRequest_machine(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -17088,7 +17911,6 @@ func (ec *executionContext) _ExecRequest_command(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -17112,7 +17934,6 @@ func (ec *executionContext) _ExecRequest_env(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Map")
 }
@@ -17136,7 +17957,6 @@ func (ec *executionContext) _ExecRequest_user(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -17160,7 +17980,6 @@ func (ec *executionContext) _ExecRequest_dir(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -17184,7 +18003,6 @@ func (ec *executionContext) _ExecRequest_terminal(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_terminal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Boolean")
 }
@@ -17208,7 +18026,6 @@ func (ec *executionContext) _ExecRequest_rows(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_rows(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Int")
 }
@@ -17232,9 +18049,31 @@ func (ec *executionContext) _ExecRequest_columns(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_columns(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Int")
+}
+
+func (ec *executionContext) _ExecRequest_tools(ctx context.Context, field graphql.CollectedField, obj *muster.ExecRequest) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ExecRequest_tools(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Tools, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ExecRequest_tools(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Boolean")
 }
 
 func (ec *executionContext) _FeedFinding_subject(ctx context.Context, field graphql.CollectedField, obj *muster.FeedFinding) (ret graphql.Marshaler) {
@@ -17256,7 +18095,6 @@ func (ec *executionContext) _FeedFinding_subject(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_FeedFinding_subject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FeedFinding", field, false, false, "String")
 }
@@ -17280,7 +18118,6 @@ func (ec *executionContext) _FeedFinding_damage(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_FeedFinding_damage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FeedFinding", field, false, false, "String")
 }
@@ -17304,7 +18141,6 @@ func (ec *executionContext) _ForgetNodePayload_node(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ForgetNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ForgetNodePayload",
@@ -17337,7 +18173,6 @@ func (ec *executionContext) _ForgetNodePayload_revision(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ForgetNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ForgetNodePayload", field, false, false, "Int64")
 }
@@ -17361,7 +18196,6 @@ func (ec *executionContext) _HealthChange_type(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "EventType")
 }
@@ -17385,7 +18219,6 @@ func (ec *executionContext) _HealthChange_cursor(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, true, false, "Cursor")
 }
@@ -17409,7 +18242,6 @@ func (ec *executionContext) _HealthChange_revision(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "Int64")
 }
@@ -17433,7 +18265,6 @@ func (ec *executionContext) _HealthChange_at(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "Time")
 }
@@ -17457,7 +18288,6 @@ func (ec *executionContext) _HealthChange_kind(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, true, false, "ChangeKind")
 }
@@ -17481,7 +18311,6 @@ func (ec *executionContext) _HealthChange_objectId(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "ID")
 }
@@ -17505,7 +18334,6 @@ func (ec *executionContext) _HealthChange_reason(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -17529,7 +18357,6 @@ func (ec *executionContext) _HealthChange_actor(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -17553,7 +18380,6 @@ func (ec *executionContext) _HealthChange_actorKey(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "ID")
 }
@@ -17577,7 +18403,6 @@ func (ec *executionContext) _HealthChange_actorAddr(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -17601,7 +18426,6 @@ func (ec *executionContext) _HealthChange_previousStatus(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -17625,7 +18449,6 @@ func (ec *executionContext) _HealthChange_status(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -17649,7 +18472,6 @@ func (ec *executionContext) _HealthChange_left(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "Boolean")
 }
@@ -17673,7 +18495,6 @@ func (ec *executionContext) _HealthChange_node(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -17706,7 +18527,6 @@ func (ec *executionContext) _HealthChange_instance(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -17739,7 +18559,6 @@ func (ec *executionContext) _HealthChange_service(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -17772,7 +18591,6 @@ func (ec *executionContext) _HealthChange_condition(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_condition(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -17805,7 +18623,6 @@ func (ec *executionContext) _HeartbeatPayload_nextBeatIn(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HeartbeatPayload_nextBeatIn(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "Duration")
 }
@@ -17829,7 +18646,6 @@ func (ec *executionContext) _HeartbeatPayload_epoch(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HeartbeatPayload_epoch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "String")
 }
@@ -17853,7 +18669,6 @@ func (ec *executionContext) _HeartbeatPayload_desiredRevision(ctx context.Contex
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HeartbeatPayload_desiredRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "Int64")
 }
@@ -17877,7 +18692,6 @@ func (ec *executionContext) _HeartbeatPayload_reportSequence(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HeartbeatPayload_reportSequence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "Int64")
 }
@@ -17901,7 +18715,6 @@ func (ec *executionContext) _HeartbeatPayload_peers(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HeartbeatPayload_peers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "String")
 }
@@ -17925,7 +18738,6 @@ func (ec *executionContext) _Image_name(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
 }
@@ -17949,7 +18761,6 @@ func (ec *executionContext) _Image_digest(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
 }
@@ -17973,9 +18784,63 @@ func (ec *executionContext) _Image_size(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _Image_sharedSize(ctx context.Context, field graphql.CollectedField, obj *muster.Image) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Image_sharedSize(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Image().SharedSize(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_Image_sharedSize(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Image", field, true, true, "Int64")
+}
+
+func (ec *executionContext) _Image_oci(ctx context.Context, field graphql.CollectedField, obj *muster.Image) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Image_oci(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.OCI, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.OCIImage) graphql.Marshaler {
+			return ec.marshalOOCIImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐOCIImage(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_Image_oci(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Image",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_OCIImage(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _Image_unpackedSize(ctx context.Context, field graphql.CollectedField, obj *muster.Image) (ret graphql.Marshaler) {
@@ -17997,7 +18862,6 @@ func (ec *executionContext) _Image_unpackedSize(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_unpackedSize(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
 }
@@ -18021,7 +18885,6 @@ func (ec *executionContext) _Image_entries(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_entries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int")
 }
@@ -18045,7 +18908,6 @@ func (ec *executionContext) _Image_boot(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_boot(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Boolean")
 }
@@ -18069,7 +18931,6 @@ func (ec *executionContext) _Image_source(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_source(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
 }
@@ -18093,7 +18954,6 @@ func (ec *executionContext) _Image_importedAt(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_importedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Time")
 }
@@ -18117,9 +18977,256 @@ func (ec *executionContext) _Image_revision(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _ImageConfig_entrypoint(ctx context.Context, field graphql.CollectedField, obj *muster.ImageConfig) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageConfig_entrypoint(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Entrypoint, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageConfig_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
+}
+
+func (ec *executionContext) _ImageConfig_command(ctx context.Context, field graphql.CollectedField, obj *muster.ImageConfig) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageConfig_command(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Command, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageConfig_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
+}
+
+func (ec *executionContext) _ImageConfig_envNames(ctx context.Context, field graphql.CollectedField, obj *muster.ImageConfig) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageConfig_envNames(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.EnvNames, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageConfig_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
+}
+
+func (ec *executionContext) _ImageConfig_user(ctx context.Context, field graphql.CollectedField, obj *muster.ImageConfig) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageConfig_user(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.User, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageConfig_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
+}
+
+func (ec *executionContext) _ImageConfig_dir(ctx context.Context, field graphql.CollectedField, obj *muster.ImageConfig) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageConfig_dir(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Dir, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageConfig_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
+}
+
+func (ec *executionContext) _ImageConfig_stopSignal(ctx context.Context, field graphql.CollectedField, obj *muster.ImageConfig) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageConfig_stopSignal(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StopSignal, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageConfig_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
+}
+
+func (ec *executionContext) _ImageConfig_ports(ctx context.Context, field graphql.CollectedField, obj *muster.ImageConfig) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageConfig_ports(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Ports, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.ImagePort) graphql.Marshaler {
+			return ec.marshalNImagePort2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐImagePortᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageConfig_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ImageConfig",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ImagePort(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ImageConfig_volumes(ctx context.Context, field graphql.CollectedField, obj *muster.ImageConfig) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageConfig_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageConfig_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
+}
+
+func (ec *executionContext) _ImageConfig_labels(ctx context.Context, field graphql.CollectedField, obj *muster.ImageConfig) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageConfig_labels(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Labels, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.Map) graphql.Marshaler {
+			return ec.marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMap(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageConfig_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "Map")
+}
+
+func (ec *executionContext) _ImageConfig_check(ctx context.Context, field graphql.CollectedField, obj *muster.ImageConfig) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageConfig_check(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Check, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Check) graphql.Marshaler {
+			return ec.marshalOCheck2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCheck(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_ImageConfig_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ImageConfig",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Check(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _ImageConnection_edges(ctx context.Context, field graphql.CollectedField, obj *muster.ImageConnection) (ret graphql.Marshaler) {
@@ -18141,7 +19248,6 @@ func (ec *executionContext) _ImageConnection_edges(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConnection",
@@ -18174,7 +19280,6 @@ func (ec *executionContext) _ImageConnection_pageInfo(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConnection",
@@ -18207,7 +19312,6 @@ func (ec *executionContext) _ImageConnection_totalCount(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConnection", field, true, false, "Int")
 }
@@ -18231,7 +19335,6 @@ func (ec *executionContext) _ImageEdge_cursor(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageEdge", field, false, false, "String")
 }
@@ -18255,7 +19358,6 @@ func (ec *executionContext) _ImageEdge_node(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageEdge",
@@ -18267,6 +19369,291 @@ func (ec *executionContext) fieldContext_ImageEdge_node(_ context.Context, field
 		},
 	}
 	return fc, nil
+}
+
+func (ec *executionContext) _ImageLayer_digest(ctx context.Context, field graphql.CollectedField, obj *muster.ImageLayer) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageLayer_digest(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Digest, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageLayer_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImageLayer", field, false, false, "String")
+}
+
+func (ec *executionContext) _ImageLayer_size(ctx context.Context, field graphql.CollectedField, obj *muster.ImageLayer) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageLayer_size(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Size, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageLayer_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImageLayer", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _ImagePort_port(ctx context.Context, field graphql.CollectedField, obj *muster.ImagePort) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImagePort_port(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Port, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImagePort_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImagePort", field, false, false, "Int")
+}
+
+func (ec *executionContext) _ImagePort_protocol(ctx context.Context, field graphql.CollectedField, obj *muster.ImagePort) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImagePort_protocol(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Protocol, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.PortProtocol) graphql.Marshaler {
+			return ec.marshalNPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPortProtocol(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImagePort_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImagePort", field, false, false, "PortProtocol")
+}
+
+func (ec *executionContext) _ImagePull_id(ctx context.Context, field graphql.CollectedField, obj *muster.ImagePull) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImagePull_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImagePull_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
+}
+
+func (ec *executionContext) _ImagePull_reference(ctx context.Context, field graphql.CollectedField, obj *muster.ImagePull) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImagePull_reference(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reference, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImagePull_reference(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
+}
+
+func (ec *executionContext) _ImagePull_bytes(ctx context.Context, field graphql.CollectedField, obj *muster.ImagePull) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImagePull_bytes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Bytes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImagePull_bytes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _ImagePull_total(ctx context.Context, field graphql.CollectedField, obj *muster.ImagePull) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImagePull_total(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Total, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImagePull_total(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _ImagePull_problem(ctx context.Context, field graphql.CollectedField, obj *muster.ImagePull) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImagePull_problem(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Problem, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImagePull_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
+}
+
+func (ec *executionContext) _ImagePull_image(ctx context.Context, field graphql.CollectedField, obj *muster.ImagePull) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImagePull_image(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Image, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Image) graphql.Marshaler {
+			return ec.marshalOImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐImage(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_ImagePull_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ImagePull",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Image(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ImageTag_digest(ctx context.Context, field graphql.CollectedField, obj *muster.ImageTag) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageTag_digest(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Digest, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageTag_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImageTag", field, false, false, "String")
+}
+
+func (ec *executionContext) _ImageTag_problem(ctx context.Context, field graphql.CollectedField, obj *muster.ImageTag) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ImageTag_problem(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Problem, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ImageTag_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ImageTag", field, false, false, "String")
 }
 
 func (ec *executionContext) _Instance_id(ctx context.Context, field graphql.CollectedField, obj *muster.Instance) (ret graphql.Marshaler) {
@@ -18288,7 +19675,6 @@ func (ec *executionContext) _Instance_id(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "ID")
 }
@@ -18312,7 +19698,6 @@ func (ec *executionContext) _Instance_name(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -18336,7 +19721,6 @@ func (ec *executionContext) _Instance_node(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -18369,7 +19753,6 @@ func (ec *executionContext) _Instance_type(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "InstanceType")
 }
@@ -18393,7 +19776,6 @@ func (ec *executionContext) _Instance_cpuLimit(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -18417,7 +19799,6 @@ func (ec *executionContext) _Instance_memLimitMb(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -18441,7 +19822,6 @@ func (ec *executionContext) _Instance_baseImage(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_baseImage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -18465,9 +19845,54 @@ func (ec *executionContext) _Instance_imageDigest(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_imageDigest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
+}
+
+func (ec *executionContext) _Instance_entrypoint(ctx context.Context, field graphql.CollectedField, obj *muster.Instance) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Instance_entrypoint(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Entrypoint, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_Instance_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
+}
+
+func (ec *executionContext) _Instance_capabilities(ctx context.Context, field graphql.CollectedField, obj *muster.Instance) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Instance_capabilities(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Capabilities(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_Instance_capabilities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Instance", field, true, false, "String")
 }
 
 func (ec *executionContext) _Instance_command(ctx context.Context, field graphql.CollectedField, obj *muster.Instance) (ret graphql.Marshaler) {
@@ -18489,7 +19914,6 @@ func (ec *executionContext) _Instance_command(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -18513,7 +19937,6 @@ func (ec *executionContext) _Instance_envNames(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -18537,7 +19960,6 @@ func (ec *executionContext) _Instance_labels(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Map")
 }
@@ -18561,7 +19983,6 @@ func (ec *executionContext) _Instance_nodeSelector(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_nodeSelector(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Map")
 }
@@ -18585,7 +20006,6 @@ func (ec *executionContext) _Instance_volumes(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -18618,7 +20038,6 @@ func (ec *executionContext) _Instance_diskLimitMb(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_diskLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -18642,7 +20061,6 @@ func (ec *executionContext) _Instance_status(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "InstanceStatus")
 }
@@ -18666,7 +20084,6 @@ func (ec *executionContext) _Instance_statusReason(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -18690,7 +20107,6 @@ func (ec *executionContext) _Instance_unhealthyBecause(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_unhealthyBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -18724,7 +20140,6 @@ func (ec *executionContext) _Instance_pendingBecause(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_pendingBecause(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -18768,7 +20183,6 @@ func (ec *executionContext) _Instance_desired(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "DesiredStatus")
 }
@@ -18792,7 +20206,6 @@ func (ec *executionContext) _Instance_generation(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int64")
 }
@@ -18816,7 +20229,6 @@ func (ec *executionContext) _Instance_machine(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -18840,7 +20252,6 @@ func (ec *executionContext) _Instance_addr(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -18864,7 +20275,6 @@ func (ec *executionContext) _Instance_pid(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_pid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -18888,7 +20298,6 @@ func (ec *executionContext) _Instance_exitCode(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -18912,7 +20321,6 @@ func (ec *executionContext) _Instance_output(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -18936,7 +20344,6 @@ func (ec *executionContext) _Instance_usage(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_usage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -18969,7 +20376,6 @@ func (ec *executionContext) _Instance_createdAt(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -18993,7 +20399,6 @@ func (ec *executionContext) _Instance_startedAt(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -19017,7 +20422,6 @@ func (ec *executionContext) _Instance_endedAt(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -19041,7 +20445,6 @@ func (ec *executionContext) _Instance_terminatedAt(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_terminatedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -19065,7 +20468,6 @@ func (ec *executionContext) _Instance_queueDeadline(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_queueDeadline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -19089,7 +20491,6 @@ func (ec *executionContext) _Instance_drainUntil(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_drainUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -19113,7 +20514,6 @@ func (ec *executionContext) _Instance_revision(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int64")
 }
@@ -19138,7 +20538,6 @@ func (ec *executionContext) _Instance_changes(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -19182,7 +20581,6 @@ func (ec *executionContext) _InstanceChange_type(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "EventType")
 }
@@ -19206,7 +20604,6 @@ func (ec *executionContext) _InstanceChange_cursor(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, true, false, "Cursor")
 }
@@ -19230,7 +20627,6 @@ func (ec *executionContext) _InstanceChange_revision(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "Int64")
 }
@@ -19254,7 +20650,6 @@ func (ec *executionContext) _InstanceChange_at(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "Time")
 }
@@ -19278,7 +20673,6 @@ func (ec *executionContext) _InstanceChange_kind(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, true, false, "ChangeKind")
 }
@@ -19302,7 +20696,6 @@ func (ec *executionContext) _InstanceChange_reason(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -19326,7 +20719,6 @@ func (ec *executionContext) _InstanceChange_actor(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -19350,7 +20742,6 @@ func (ec *executionContext) _InstanceChange_actorKey(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "ID")
 }
@@ -19374,7 +20765,6 @@ func (ec *executionContext) _InstanceChange_actorAddr(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -19398,7 +20788,6 @@ func (ec *executionContext) _InstanceChange_previousStatus(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -19422,7 +20811,6 @@ func (ec *executionContext) _InstanceChange_status(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -19446,7 +20834,6 @@ func (ec *executionContext) _InstanceChange_left(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "Boolean")
 }
@@ -19470,7 +20857,6 @@ func (ec *executionContext) _InstanceChange_instance(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceChange",
@@ -19503,7 +20889,6 @@ func (ec *executionContext) _InstanceConnection_edges(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceConnection",
@@ -19536,7 +20921,6 @@ func (ec *executionContext) _InstanceConnection_pageInfo(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceConnection",
@@ -19569,7 +20953,6 @@ func (ec *executionContext) _InstanceConnection_totalCount(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceConnection", field, true, false, "Int")
 }
@@ -19593,7 +20976,6 @@ func (ec *executionContext) _InstanceEdge_cursor(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceEdge", field, false, false, "String")
 }
@@ -19617,7 +20999,6 @@ func (ec *executionContext) _InstanceEdge_node(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceEdge",
@@ -19650,7 +21031,6 @@ func (ec *executionContext) _InstanceTypeInfo_type(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceTypeInfo_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "InstanceType")
 }
@@ -19674,7 +21054,6 @@ func (ec *executionContext) _InstanceTypeInfo_cpuLimit(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceTypeInfo_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "Int")
 }
@@ -19698,7 +21077,6 @@ func (ec *executionContext) _InstanceTypeInfo_memLimitMb(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceTypeInfo_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "Int")
 }
@@ -19722,7 +21100,6 @@ func (ec *executionContext) _JoinNodePayload_nodeUid(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinNodePayload_nodeUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "ID")
 }
@@ -19746,7 +21123,6 @@ func (ec *executionContext) _JoinNodePayload_key(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinNodePayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "String")
 }
@@ -19770,7 +21146,6 @@ func (ec *executionContext) _JoinNodePayload_certificate(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinNodePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "String")
 }
@@ -19794,7 +21169,6 @@ func (ec *executionContext) _JoinNodePayload_ca(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinNodePayload_ca(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "String")
 }
@@ -19818,7 +21192,6 @@ func (ec *executionContext) _JoinNodePayload_revision(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "Int64")
 }
@@ -19842,7 +21215,6 @@ func (ec *executionContext) _JoinToken_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "ID")
 }
@@ -19866,7 +21238,6 @@ func (ec *executionContext) _JoinToken_role(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, true, true, "NodeRole")
 }
@@ -19890,7 +21261,6 @@ func (ec *executionContext) _JoinToken_labels(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Map")
 }
@@ -19914,7 +21284,6 @@ func (ec *executionContext) _JoinToken_uses(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_uses(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Int")
 }
@@ -19938,7 +21307,6 @@ func (ec *executionContext) _JoinToken_used(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_used(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "JoinToken",
@@ -19971,7 +21339,6 @@ func (ec *executionContext) _JoinToken_createdAt(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Time")
 }
@@ -19995,7 +21362,6 @@ func (ec *executionContext) _JoinToken_createdBy(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_createdBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "String")
 }
@@ -20019,7 +21385,6 @@ func (ec *executionContext) _JoinToken_expiresAt(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Time")
 }
@@ -20043,7 +21408,6 @@ func (ec *executionContext) _KeyScope_nodes(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_KeyScope_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
 }
@@ -20067,7 +21431,6 @@ func (ec *executionContext) _KeyScope_clusters(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_KeyScope_clusters(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
 }
@@ -20091,7 +21454,6 @@ func (ec *executionContext) _KeyScope_services(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_KeyScope_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
 }
@@ -20115,7 +21477,6 @@ func (ec *executionContext) _LabelInstancePayload_instance(ctx context.Context, 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_LabelInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LabelInstancePayload",
@@ -20148,7 +21509,6 @@ func (ec *executionContext) _LabelInstancePayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LabelInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LabelInstancePayload", field, false, false, "Int64")
 }
@@ -20172,7 +21532,6 @@ func (ec *executionContext) _LabelNodePayload_node(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_LabelNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LabelNodePayload",
@@ -20205,7 +21564,6 @@ func (ec *executionContext) _LabelNodePayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LabelNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LabelNodePayload", field, false, false, "Int64")
 }
@@ -20229,7 +21587,6 @@ func (ec *executionContext) _LaunchInstancePayload_instance(ctx context.Context,
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_LaunchInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LaunchInstancePayload",
@@ -20262,7 +21619,6 @@ func (ec *executionContext) _LaunchInstancePayload_revision(ctx context.Context,
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LaunchInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LaunchInstancePayload", field, false, false, "Int64")
 }
@@ -20286,7 +21642,6 @@ func (ec *executionContext) _LogPiece_text(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "String")
 }
@@ -20310,7 +21665,6 @@ func (ec *executionContext) _LogPiece_place(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_place(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "String")
 }
@@ -20334,7 +21688,6 @@ func (ec *executionContext) _LogPiece_generation(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Int64")
 }
@@ -20358,7 +21711,6 @@ func (ec *executionContext) _LogPiece_offset(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_offset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Int64")
 }
@@ -20382,7 +21734,6 @@ func (ec *executionContext) _LogPiece_skipped(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_skipped(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Int64")
 }
@@ -20406,7 +21757,6 @@ func (ec *executionContext) _LogPiece_incomplete(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_incomplete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Boolean")
 }
@@ -20430,7 +21780,6 @@ func (ec *executionContext) _LogPiece_end(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_end(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Boolean")
 }
@@ -20454,7 +21803,6 @@ func (ec *executionContext) _LogRequest_machine(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogRequest_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "String")
 }
@@ -20478,7 +21826,6 @@ func (ec *executionContext) _LogRequest_process(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogRequest_process(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "String")
 }
@@ -20502,7 +21849,6 @@ func (ec *executionContext) _LogRequest_offset(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogRequest_offset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int64")
 }
@@ -20526,7 +21872,6 @@ func (ec *executionContext) _LogRequest_tail(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogRequest_tail(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int")
 }
@@ -20550,7 +21895,6 @@ func (ec *executionContext) _LogRequest_limit(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogRequest_limit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int")
 }
@@ -20574,9 +21918,118 @@ func (ec *executionContext) _LogRequest_wait(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogRequest_wait(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _LoginRegistryPayload_login(ctx context.Context, field graphql.CollectedField, obj *LoginRegistryPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LoginRegistryPayload_login(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Login, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.RegistryLogin) graphql.Marshaler {
+			return ec.marshalORegistryLogin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRegistryLogin(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_LoginRegistryPayload_login(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "LoginRegistryPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RegistryLogin(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _LoginRegistryPayload_revision(ctx context.Context, field graphql.CollectedField, obj *LoginRegistryPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LoginRegistryPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_LoginRegistryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LoginRegistryPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _LogoutRegistryPayload_login(ctx context.Context, field graphql.CollectedField, obj *LogoutRegistryPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogoutRegistryPayload_login(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Login, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.RegistryLogin) graphql.Marshaler {
+			return ec.marshalORegistryLogin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRegistryLogin(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_LogoutRegistryPayload_login(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "LogoutRegistryPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RegistryLogin(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _LogoutRegistryPayload_revision(ctx context.Context, field graphql.CollectedField, obj *LogoutRegistryPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_LogoutRegistryPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_LogoutRegistryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("LogoutRegistryPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _Mutation_registerNode(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
@@ -20617,7 +22070,6 @@ func (ec *executionContext) _Mutation_registerNode(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_registerNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -20680,7 +22132,6 @@ func (ec *executionContext) _Mutation_heartbeat(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_heartbeat(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -20743,7 +22194,6 @@ func (ec *executionContext) _Mutation_reportInstances(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_reportInstances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -20806,7 +22256,6 @@ func (ec *executionContext) _Mutation_answerAgentRequest(ctx context.Context, fi
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_answerAgentRequest(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -20869,7 +22318,6 @@ func (ec *executionContext) _Mutation_cordonNode(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_cordonNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -20932,7 +22380,6 @@ func (ec *executionContext) _Mutation_uncordonNode(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_uncordonNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -20995,7 +22442,6 @@ func (ec *executionContext) _Mutation_drainNode(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_drainNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21058,7 +22504,6 @@ func (ec *executionContext) _Mutation_labelNode(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_labelNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21121,7 +22566,6 @@ func (ec *executionContext) _Mutation_labelInstance(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_labelInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21184,7 +22628,6 @@ func (ec *executionContext) _Mutation_removeNode(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_removeNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21247,7 +22690,6 @@ func (ec *executionContext) _Mutation_forgetNode(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_forgetNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21310,7 +22752,6 @@ func (ec *executionContext) _Mutation_releaseBrake(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_releaseBrake(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21373,7 +22814,6 @@ func (ec *executionContext) _Mutation_launchInstance(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_launchInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21436,7 +22876,6 @@ func (ec *executionContext) _Mutation_startInstance(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_startInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21499,7 +22938,6 @@ func (ec *executionContext) _Mutation_stopInstance(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_stopInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21562,7 +23000,6 @@ func (ec *executionContext) _Mutation_restartInstance(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_restartInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21625,7 +23062,6 @@ func (ec *executionContext) _Mutation_removeImage(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_removeImage(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21644,6 +23080,192 @@ func (ec *executionContext) fieldContext_Mutation_removeImage(ctx context.Contex
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Mutation_removeImage_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_pullImage(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_pullImage(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().PullImage(ctx, fc.Args["input"].(muster.PullImageInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *PullImagePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *PullImagePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *PullImagePayload) graphql.Marshaler {
+			return ec.marshalOPullImagePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPullImagePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_Mutation_pullImage(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PullImagePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_pullImage_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_loginRegistry(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_loginRegistry(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().LoginRegistry(ctx, fc.Args["input"].(muster.RegistryLogin))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *LoginRegistryPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *LoginRegistryPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *LoginRegistryPayload) graphql.Marshaler {
+			return ec.marshalOLoginRegistryPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLoginRegistryPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_Mutation_loginRegistry(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_LoginRegistryPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_loginRegistry_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_logoutRegistry(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_logoutRegistry(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().LogoutRegistry(ctx, fc.Args["input"].(LogoutRegistryInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *LogoutRegistryPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *LogoutRegistryPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *LogoutRegistryPayload) graphql.Marshaler {
+			return ec.marshalOLogoutRegistryPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLogoutRegistryPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_Mutation_logoutRegistry(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_LogoutRegistryPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_logoutRegistry_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -21688,7 +23310,6 @@ func (ec *executionContext) _Mutation_removeVolume(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_removeVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21751,7 +23372,6 @@ func (ec *executionContext) _Mutation_deployService(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_deployService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21814,7 +23434,6 @@ func (ec *executionContext) _Mutation_registerService(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_registerService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21877,7 +23496,6 @@ func (ec *executionContext) _Mutation_startService(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_startService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -21940,7 +23558,6 @@ func (ec *executionContext) _Mutation_stopService(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_stopService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22003,7 +23620,6 @@ func (ec *executionContext) _Mutation_restartService(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_restartService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22066,7 +23682,6 @@ func (ec *executionContext) _Mutation_removeService(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_removeService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22129,7 +23744,6 @@ func (ec *executionContext) _Mutation_register(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_register(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22192,7 +23806,6 @@ func (ec *executionContext) _Mutation_deregister(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_deregister(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22255,7 +23868,6 @@ func (ec *executionContext) _Mutation_verifyFeed(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_verifyFeed(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22318,7 +23930,6 @@ func (ec *executionContext) _Mutation_reportCheck(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_reportCheck(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22381,7 +23992,6 @@ func (ec *executionContext) _Mutation_createAccessKey(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_createAccessKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22444,7 +24054,6 @@ func (ec *executionContext) _Mutation_revokeAccessKey(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_revokeAccessKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22507,7 +24116,6 @@ func (ec *executionContext) _Mutation_rotateAccessKey(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_rotateAccessKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22570,7 +24178,6 @@ func (ec *executionContext) _Mutation_createJoinToken(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_createJoinToken(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22633,7 +24240,6 @@ func (ec *executionContext) _Mutation_revokeJoinToken(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_revokeJoinToken(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22696,7 +24302,6 @@ func (ec *executionContext) _Mutation_joinNode(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_joinNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22759,7 +24364,6 @@ func (ec *executionContext) _Mutation_rotateCertificateAuthority(ctx context.Con
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_rotateCertificateAuthority(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22822,7 +24426,6 @@ func (ec *executionContext) _Mutation_renewCertificate(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_renewCertificate(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22885,7 +24488,6 @@ func (ec *executionContext) _Mutation_createSignIn(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_createSignIn(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22948,7 +24550,6 @@ func (ec *executionContext) _Mutation_adoptInstance(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_adoptInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23011,7 +24612,6 @@ func (ec *executionContext) _Mutation_terminateInstance(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_terminateInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23055,7 +24655,6 @@ func (ec *executionContext) _Node_id(ctx context.Context, field graphql.Collecte
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "ID")
 }
@@ -23079,7 +24678,6 @@ func (ec *executionContext) _Node_uid(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "ID")
 }
@@ -23103,7 +24701,6 @@ func (ec *executionContext) _Node_hostname(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_hostname(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -23127,7 +24724,6 @@ func (ec *executionContext) _Node_addr(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -23151,7 +24747,6 @@ func (ec *executionContext) _Node_port(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int")
 }
@@ -23175,7 +24770,6 @@ func (ec *executionContext) _Node_secure(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_secure(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
@@ -23199,7 +24793,6 @@ func (ec *executionContext) _Node_role(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "NodeRole")
 }
@@ -23223,7 +24816,6 @@ func (ec *executionContext) _Node_cpuCount(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_cpuCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int")
 }
@@ -23247,7 +24839,6 @@ func (ec *executionContext) _Node_memoryMb(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int")
 }
@@ -23271,7 +24862,6 @@ func (ec *executionContext) _Node_status(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "NodeStatus")
 }
@@ -23295,7 +24885,6 @@ func (ec *executionContext) _Node_statusReason(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -23319,7 +24908,6 @@ func (ec *executionContext) _Node_statusSince(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_statusSince(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Time")
 }
@@ -23343,7 +24931,6 @@ func (ec *executionContext) _Node_unhealthyBecause(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_unhealthyBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -23376,7 +24963,6 @@ func (ec *executionContext) _Node_schedulable(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_schedulable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
@@ -23400,7 +24986,6 @@ func (ec *executionContext) _Node_drain(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_drain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -23433,7 +25018,6 @@ func (ec *executionContext) _Node_labels(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Map")
 }
@@ -23457,7 +25041,6 @@ func (ec *executionContext) _Node_lastSeen(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_lastSeen(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, true, true, "Time")
 }
@@ -23481,7 +25064,6 @@ func (ec *executionContext) _Node_incarnation(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_incarnation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int64")
 }
@@ -23505,7 +25087,6 @@ func (ec *executionContext) _Node_version(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -23529,7 +25110,6 @@ func (ec *executionContext) _Node_bootId(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_bootId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -23553,7 +25133,6 @@ func (ec *executionContext) _Node_images(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_images(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -23577,7 +25156,6 @@ func (ec *executionContext) _Node_volumes(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -23610,7 +25188,6 @@ func (ec *executionContext) _Node_hostPaths(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_hostPaths(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -23634,7 +25211,6 @@ func (ec *executionContext) _Node_diskLimits(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_diskLimits(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
@@ -23658,7 +25234,6 @@ func (ec *executionContext) _Node_features(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_features(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -23682,7 +25257,6 @@ func (ec *executionContext) _Node_conditions(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_conditions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -23715,7 +25289,6 @@ func (ec *executionContext) _Node_subnet(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -23739,7 +25312,6 @@ func (ec *executionContext) _Node_desiredRevision(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_desiredRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, true, true, "Int64")
 }
@@ -23763,7 +25335,6 @@ func (ec *executionContext) _Node_registeredAt(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_registeredAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Time")
 }
@@ -23787,7 +25358,6 @@ func (ec *executionContext) _Node_revision(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int64")
 }
@@ -23811,7 +25381,6 @@ func (ec *executionContext) _Node_allocated(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_allocated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -23844,7 +25413,6 @@ func (ec *executionContext) _Node_free(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_free(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -23877,7 +25445,6 @@ func (ec *executionContext) _Node_usage(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_usage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -23911,7 +25478,6 @@ func (ec *executionContext) _Node_instances(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_instances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -23956,7 +25522,6 @@ func (ec *executionContext) _Node_changes(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -24000,7 +25565,6 @@ func (ec *executionContext) _NodeChange_type(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "EventType")
 }
@@ -24024,7 +25588,6 @@ func (ec *executionContext) _NodeChange_cursor(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, true, false, "Cursor")
 }
@@ -24048,7 +25611,6 @@ func (ec *executionContext) _NodeChange_revision(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "Int64")
 }
@@ -24072,7 +25634,6 @@ func (ec *executionContext) _NodeChange_at(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "Time")
 }
@@ -24096,7 +25657,6 @@ func (ec *executionContext) _NodeChange_kind(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, true, false, "ChangeKind")
 }
@@ -24120,7 +25680,6 @@ func (ec *executionContext) _NodeChange_reason(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -24144,7 +25703,6 @@ func (ec *executionContext) _NodeChange_actor(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -24168,7 +25726,6 @@ func (ec *executionContext) _NodeChange_actorKey(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "ID")
 }
@@ -24192,7 +25749,6 @@ func (ec *executionContext) _NodeChange_actorAddr(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -24216,7 +25772,6 @@ func (ec *executionContext) _NodeChange_previousStatus(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -24240,7 +25795,6 @@ func (ec *executionContext) _NodeChange_status(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -24264,7 +25818,6 @@ func (ec *executionContext) _NodeChange_left(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "Boolean")
 }
@@ -24288,7 +25841,6 @@ func (ec *executionContext) _NodeChange_node(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeChange",
@@ -24321,7 +25873,6 @@ func (ec *executionContext) _NodeCondition_node(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "ID")
 }
@@ -24345,7 +25896,6 @@ func (ec *executionContext) _NodeCondition_code(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_code(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -24369,7 +25919,6 @@ func (ec *executionContext) _NodeCondition_message(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -24393,7 +25942,6 @@ func (ec *executionContext) _NodeCondition_fix(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_fix(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -24417,7 +25965,6 @@ func (ec *executionContext) _NodeCondition_object(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_object(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -24441,7 +25988,6 @@ func (ec *executionContext) _NodeCondition_notice(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_notice(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "Boolean")
 }
@@ -24465,7 +26011,6 @@ func (ec *executionContext) _NodeCondition_since(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "Time")
 }
@@ -24489,7 +26034,6 @@ func (ec *executionContext) _NodeConnection_edges(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeConnection",
@@ -24522,7 +26066,6 @@ func (ec *executionContext) _NodeConnection_pageInfo(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeConnection",
@@ -24555,7 +26098,6 @@ func (ec *executionContext) _NodeConnection_totalCount(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeConnection", field, true, false, "Int")
 }
@@ -24579,7 +26121,6 @@ func (ec *executionContext) _NodeEdge_cursor(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeEdge", field, false, false, "String")
 }
@@ -24603,7 +26144,6 @@ func (ec *executionContext) _NodeEdge_node(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeEdge",
@@ -24612,6 +26152,116 @@ func (ec *executionContext) fieldContext_NodeEdge_node(_ context.Context, field 
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_Node(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _OCIImage_reference(ctx context.Context, field graphql.CollectedField, obj *muster.OCIImage) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_OCIImage_reference(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reference, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_OCIImage_reference(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("OCIImage", field, false, false, "String")
+}
+
+func (ec *executionContext) _OCIImage_architectures(ctx context.Context, field graphql.CollectedField, obj *muster.OCIImage) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_OCIImage_architectures(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Architectures, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_OCIImage_architectures(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("OCIImage", field, false, false, "String")
+}
+
+func (ec *executionContext) _OCIImage_config(ctx context.Context, field graphql.CollectedField, obj *muster.OCIImage) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_OCIImage_config(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Config, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.ImageConfig) graphql.Marshaler {
+			return ec.marshalNImageConfig2githubᚗcomᚋmusterᚑcloudᚋmusterᚐImageConfig(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_OCIImage_config(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "OCIImage",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ImageConfig(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _OCIImage_layers(ctx context.Context, field graphql.CollectedField, obj *muster.OCIImage) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_OCIImage_layers(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Layers, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.ImageLayer) graphql.Marshaler {
+			return ec.marshalNImageLayer2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐImageLayerᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_OCIImage_layers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "OCIImage",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ImageLayer(ctx, field)
 		},
 	}
 	return fc, nil
@@ -24636,7 +26286,6 @@ func (ec *executionContext) _PageInfo_hasNextPage(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PageInfo_hasNextPage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "Boolean")
 }
@@ -24660,7 +26309,6 @@ func (ec *executionContext) _PageInfo_hasPreviousPage(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PageInfo_hasPreviousPage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "Boolean")
 }
@@ -24684,7 +26332,6 @@ func (ec *executionContext) _PageInfo_startCursor(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_PageInfo_startCursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "String")
 }
@@ -24708,7 +26355,6 @@ func (ec *executionContext) _PageInfo_endCursor(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_PageInfo_endCursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "String")
 }
@@ -24732,7 +26378,6 @@ func (ec *executionContext) _Peer_id(ctx context.Context, field graphql.Collecte
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peer_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peer", field, false, false, "ID")
 }
@@ -24756,7 +26401,6 @@ func (ec *executionContext) _Peer_addr(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peer_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peer", field, false, false, "String")
 }
@@ -24780,7 +26424,6 @@ func (ec *executionContext) _Peer_subnet(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peer_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peer", field, false, false, "String")
 }
@@ -24804,7 +26447,6 @@ func (ec *executionContext) _PeerChanges_tag(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PeerChanges_tag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
 }
@@ -24828,7 +26470,6 @@ func (ec *executionContext) _PeerChanges_network(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PeerChanges_network(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
 }
@@ -24852,7 +26493,6 @@ func (ec *executionContext) _PeerChanges_subnet(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PeerChanges_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
 }
@@ -24876,7 +26516,6 @@ func (ec *executionContext) _PeerChanges_complete(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PeerChanges_complete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "Boolean")
 }
@@ -24900,7 +26539,6 @@ func (ec *executionContext) _PeerChanges_nodes(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PeerChanges_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "PeerChanges",
@@ -24933,7 +26571,6 @@ func (ec *executionContext) _PeerChanges_gone(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PeerChanges_gone(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "ID")
 }
@@ -24957,7 +26594,6 @@ func (ec *executionContext) _Peers_tag(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peers_tag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
 }
@@ -24981,7 +26617,6 @@ func (ec *executionContext) _Peers_network(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peers_network(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
 }
@@ -25005,7 +26640,6 @@ func (ec *executionContext) _Peers_subnet(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peers_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
 }
@@ -25029,7 +26663,6 @@ func (ec *executionContext) _Peers_nodes(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peers_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Peers",
@@ -25062,7 +26695,6 @@ func (ec *executionContext) _Published_port(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Published_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Published", field, false, false, "Int")
 }
@@ -25086,7 +26718,6 @@ func (ec *executionContext) _Published_protocol(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Published_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Published", field, false, false, "PortProtocol")
 }
@@ -25110,9 +26741,63 @@ func (ec *executionContext) _Published_address(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Published_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Published", field, false, false, "String")
+}
+
+func (ec *executionContext) _PullImagePayload_pull(ctx context.Context, field graphql.CollectedField, obj *PullImagePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PullImagePayload_pull(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Pull, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.ImagePull) graphql.Marshaler {
+			return ec.marshalOImagePull2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐImagePull(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_PullImagePayload_pull(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "PullImagePayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ImagePull(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _PullImagePayload_revision(ctx context.Context, field graphql.CollectedField, obj *PullImagePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PullImagePayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_PullImagePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PullImagePayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _Query_node(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
@@ -25153,7 +26838,6 @@ func (ec *executionContext) _Query_node(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_node(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25216,7 +26900,6 @@ func (ec *executionContext) _Query_nodes(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_nodes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25279,7 +26962,6 @@ func (ec *executionContext) _Query_instance(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_instance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25342,7 +27024,6 @@ func (ec *executionContext) _Query_instances(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_instances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25404,7 +27085,6 @@ func (ec *executionContext) _Query_instanceTypes(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_instanceTypes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25455,7 +27135,6 @@ func (ec *executionContext) _Query_clusterHealth(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_clusterHealth(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25507,7 +27186,6 @@ func (ec *executionContext) _Query_image(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_image(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25528,6 +27206,180 @@ func (ec *executionContext) fieldContext_Query_image(ctx context.Context, field 
 	if fc.Args, err = ec.field_Query_image_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_imageTag(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_imageTag(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().ImageTag(ctx, fc.Args["name"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.ImageTag
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.ImageTag
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.ImageTag) graphql.Marshaler {
+			return ec.marshalOImageTag2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐImageTag(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_Query_imageTag(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ImageTag(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_imageTag_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_storedLayers(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_storedLayers(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().StoredLayers(ctx, fc.Args["digests"].([]string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal []string
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal []string
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_Query_storedLayers(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return nil, errors.New("field of type String does not have child fields")
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_storedLayers_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_registryLogins(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_registryLogins(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Query().RegistryLogins(ctx)
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal []*muster.RegistryLogin
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal []*muster.RegistryLogin
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.RegistryLogin) graphql.Marshaler {
+			return ec.marshalORegistryLogin2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRegistryLoginᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_Query_registryLogins(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RegistryLogin(ctx, field)
+		},
 	}
 	return fc, nil
 }
@@ -25570,7 +27422,6 @@ func (ec *executionContext) _Query_images(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_images(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25633,7 +27484,6 @@ func (ec *executionContext) _Query_service(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_service(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25696,7 +27546,6 @@ func (ec *executionContext) _Query_services(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_services(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25759,7 +27608,6 @@ func (ec *executionContext) _Query_registrations(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_registrations(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25822,7 +27670,6 @@ func (ec *executionContext) _Query_volumes(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_volumes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25885,7 +27732,6 @@ func (ec *executionContext) _Query_changes(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25947,7 +27793,6 @@ func (ec *executionContext) _Query_serverInfo(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_serverInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -25998,7 +27843,6 @@ func (ec *executionContext) _Query_whoami(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_whoami(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -26050,7 +27894,6 @@ func (ec *executionContext) _Query_accessKeys(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_accessKeys(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -26112,7 +27955,6 @@ func (ec *executionContext) _Query_joinTokens(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_joinTokens(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -26163,7 +28005,6 @@ func (ec *executionContext) _Query_certificateAuthorities(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_certificateAuthorities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -26215,7 +28056,6 @@ func (ec *executionContext) _Query_auditLog(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_auditLog(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -26278,7 +28118,6 @@ func (ec *executionContext) _Query_assignments(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_assignments(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -26341,7 +28180,6 @@ func (ec *executionContext) _Query_peers(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_peers(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -26404,7 +28242,6 @@ func (ec *executionContext) _Query_peerChanges(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_peerChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -26449,7 +28286,6 @@ func (ec *executionContext) _Query___type(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query___type(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -26493,7 +28329,6 @@ func (ec *executionContext) _Query___schema(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query___schema(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -26526,7 +28361,6 @@ func (ec *executionContext) _Refusal_node(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Refusal_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "ID")
 }
@@ -26550,7 +28384,6 @@ func (ec *executionContext) _Refusal_reason(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Refusal_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "String")
 }
@@ -26574,7 +28407,6 @@ func (ec *executionContext) _Refusal_need(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Refusal_need(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "Int")
 }
@@ -26598,7 +28430,6 @@ func (ec *executionContext) _Refusal_have(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Refusal_have(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "Int")
 }
@@ -26622,7 +28453,6 @@ func (ec *executionContext) _RegisterNodePayload_node(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterNodePayload",
@@ -26655,7 +28485,6 @@ func (ec *executionContext) _RegisterNodePayload_server(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterNodePayload_server(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterNodePayload",
@@ -26688,7 +28517,6 @@ func (ec *executionContext) _RegisterNodePayload_remove(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterNodePayload_remove(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterNodePayload", field, false, false, "String")
 }
@@ -26712,7 +28540,6 @@ func (ec *executionContext) _RegisterNodePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterNodePayload", field, false, false, "Int64")
 }
@@ -26736,7 +28563,6 @@ func (ec *executionContext) _RegisterPayload_registration(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterPayload_registration(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterPayload",
@@ -26769,7 +28595,6 @@ func (ec *executionContext) _RegisterPayload_revision(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterPayload", field, false, false, "Int64")
 }
@@ -26793,7 +28618,6 @@ func (ec *executionContext) _RegisterServicePayload_service(ctx context.Context,
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterServicePayload",
@@ -26826,7 +28650,6 @@ func (ec *executionContext) _RegisterServicePayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterServicePayload", field, false, false, "Int64")
 }
@@ -26850,7 +28673,6 @@ func (ec *executionContext) _Registration_key(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "ID")
 }
@@ -26874,7 +28696,6 @@ func (ec *executionContext) _Registration_cluster(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_cluster(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -26898,7 +28719,6 @@ func (ec *executionContext) _Registration_protocol(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -26922,7 +28742,6 @@ func (ec *executionContext) _Registration_service(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -26946,7 +28765,6 @@ func (ec *executionContext) _Registration_address(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -26970,7 +28788,6 @@ func (ec *executionContext) _Registration_port(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Int")
 }
@@ -26994,7 +28811,6 @@ func (ec *executionContext) _Registration_priority(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_priority(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Int")
 }
@@ -27018,7 +28834,6 @@ func (ec *executionContext) _Registration_annotations(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_annotations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Map")
 }
@@ -27042,7 +28857,6 @@ func (ec *executionContext) _Registration_ttl(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_ttl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, true, true, "String")
 }
@@ -27066,7 +28880,6 @@ func (ec *executionContext) _Registration_own(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_own(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Boolean")
 }
@@ -27090,7 +28903,6 @@ func (ec *executionContext) _Registration_origin(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_origin(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -27114,7 +28926,6 @@ func (ec *executionContext) _Registration_owners(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_owners(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -27138,7 +28949,6 @@ func (ec *executionContext) _Registration_status(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "EntryStatus")
 }
@@ -27162,7 +28972,6 @@ func (ec *executionContext) _Registration_stale(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_stale(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, true, true, "Boolean")
 }
@@ -27186,7 +28995,6 @@ func (ec *executionContext) _Registration_registeredAt(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_registeredAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Time")
 }
@@ -27210,7 +29018,6 @@ func (ec *executionContext) _Registration_revision(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Int64")
 }
@@ -27234,7 +29041,6 @@ func (ec *executionContext) _RegistrationChange_type(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "EventType")
 }
@@ -27258,7 +29064,6 @@ func (ec *executionContext) _RegistrationChange_cursor(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, true, false, "Cursor")
 }
@@ -27282,7 +29087,6 @@ func (ec *executionContext) _RegistrationChange_revision(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "Int64")
 }
@@ -27306,7 +29110,6 @@ func (ec *executionContext) _RegistrationChange_at(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "Time")
 }
@@ -27330,7 +29133,6 @@ func (ec *executionContext) _RegistrationChange_kind(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, true, false, "ChangeKind")
 }
@@ -27354,7 +29156,6 @@ func (ec *executionContext) _RegistrationChange_reason(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -27378,7 +29179,6 @@ func (ec *executionContext) _RegistrationChange_actor(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -27402,7 +29202,6 @@ func (ec *executionContext) _RegistrationChange_actorKey(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "ID")
 }
@@ -27426,7 +29225,6 @@ func (ec *executionContext) _RegistrationChange_actorAddr(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -27450,7 +29248,6 @@ func (ec *executionContext) _RegistrationChange_previousStatus(ctx context.Conte
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -27474,7 +29271,6 @@ func (ec *executionContext) _RegistrationChange_status(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -27498,7 +29294,6 @@ func (ec *executionContext) _RegistrationChange_left(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "Boolean")
 }
@@ -27522,7 +29317,6 @@ func (ec *executionContext) _RegistrationChange_registration(ctx context.Context
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_registration(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegistrationChange",
@@ -27555,7 +29349,6 @@ func (ec *executionContext) _RegistrationSpec_cluster(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_cluster(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -27579,7 +29372,6 @@ func (ec *executionContext) _RegistrationSpec_protocol(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -27603,7 +29395,6 @@ func (ec *executionContext) _RegistrationSpec_service(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -27627,7 +29418,6 @@ func (ec *executionContext) _RegistrationSpec_address(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -27651,7 +29441,6 @@ func (ec *executionContext) _RegistrationSpec_port(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Int")
 }
@@ -27675,7 +29464,6 @@ func (ec *executionContext) _RegistrationSpec_priority(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_priority(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Int")
 }
@@ -27699,7 +29487,6 @@ func (ec *executionContext) _RegistrationSpec_annotations(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_annotations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Map")
 }
@@ -27723,7 +29510,6 @@ func (ec *executionContext) _RegistrationSpec_ttl(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_ttl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Duration")
 }
@@ -27747,7 +29533,6 @@ func (ec *executionContext) _Registrations_entries(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registrations_entries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Registrations",
@@ -27780,7 +29565,6 @@ func (ec *executionContext) _Registrations_complete(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registrations_complete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registrations", field, false, false, "Boolean")
 }
@@ -27804,7 +29588,6 @@ func (ec *executionContext) _Registrations_asOf(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registrations_asOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registrations", field, false, false, "Time")
 }
@@ -27828,9 +29611,100 @@ func (ec *executionContext) _Registrations_revision(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registrations_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registrations", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _RegistryLogin_host(ctx context.Context, field graphql.CollectedField, obj *muster.RegistryLogin) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RegistryLogin_host(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Host, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_RegistryLogin_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "String")
+}
+
+func (ec *executionContext) _RegistryLogin_username(ctx context.Context, field graphql.CollectedField, obj *muster.RegistryLogin) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RegistryLogin_username(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Username, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_RegistryLogin_username(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "String")
+}
+
+func (ec *executionContext) _RegistryLogin_hasCa(ctx context.Context, field graphql.CollectedField, obj *muster.RegistryLogin) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RegistryLogin_hasCa(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.HasCA(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_RegistryLogin_hasCa(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RegistryLogin", field, true, false, "Boolean")
+}
+
+func (ec *executionContext) _RegistryLogin_plainHttp(ctx context.Context, field graphql.CollectedField, obj *muster.RegistryLogin) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RegistryLogin_plainHttp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PlainHTTP, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_RegistryLogin_plainHttp(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "Boolean")
 }
 
 func (ec *executionContext) _ReleaseBrakePayload_brake(ctx context.Context, field graphql.CollectedField, obj *ReleaseBrakePayload) (ret graphql.Marshaler) {
@@ -27852,7 +29726,6 @@ func (ec *executionContext) _ReleaseBrakePayload_brake(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseBrakePayload_brake(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseBrakePayload",
@@ -27885,7 +29758,6 @@ func (ec *executionContext) _ReleaseBrakePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseBrakePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseBrakePayload", field, false, false, "Int64")
 }
@@ -27909,7 +29781,6 @@ func (ec *executionContext) _RemoveImagePayload_image(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveImagePayload_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveImagePayload",
@@ -27942,7 +29813,6 @@ func (ec *executionContext) _RemoveImagePayload_usedBy(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveImagePayload_usedBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveImagePayload", field, false, false, "Int")
 }
@@ -27966,7 +29836,6 @@ func (ec *executionContext) _RemoveImagePayload_revision(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveImagePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveImagePayload", field, false, false, "Int64")
 }
@@ -27990,7 +29859,6 @@ func (ec *executionContext) _RemoveNodePayload_node(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveNodePayload",
@@ -28023,7 +29891,6 @@ func (ec *executionContext) _RemoveNodePayload_revision(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveNodePayload", field, false, false, "Int64")
 }
@@ -28047,7 +29914,6 @@ func (ec *executionContext) _RemoveServicePayload_service(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveServicePayload",
@@ -28080,7 +29946,6 @@ func (ec *executionContext) _RemoveServicePayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveServicePayload", field, false, false, "Int64")
 }
@@ -28104,7 +29969,6 @@ func (ec *executionContext) _RemoveVolumePayload_volume(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveVolumePayload_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveVolumePayload",
@@ -28137,7 +30001,6 @@ func (ec *executionContext) _RemoveVolumePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveVolumePayload", field, false, false, "Int64")
 }
@@ -28161,7 +30024,6 @@ func (ec *executionContext) _RenewCertificatePayload_certificate(ctx context.Con
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RenewCertificatePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RenewCertificatePayload", field, false, false, "String")
 }
@@ -28185,7 +30047,6 @@ func (ec *executionContext) _RenewCertificatePayload_ca(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RenewCertificatePayload_ca(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RenewCertificatePayload", field, false, false, "String")
 }
@@ -28209,7 +30070,6 @@ func (ec *executionContext) _ReportCheckPayload_service(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReportCheckPayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReportCheckPayload",
@@ -28242,7 +30102,6 @@ func (ec *executionContext) _ReportInstancesPayload_remove(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReportInstancesPayload_remove(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReportInstancesPayload", field, false, false, "String")
 }
@@ -28266,7 +30125,6 @@ func (ec *executionContext) _ReportInstancesPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReportInstancesPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReportInstancesPayload", field, false, false, "Int64")
 }
@@ -28290,7 +30148,6 @@ func (ec *executionContext) _RestartInstancePayload_instance(ctx context.Context
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartInstancePayload",
@@ -28323,7 +30180,6 @@ func (ec *executionContext) _RestartInstancePayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartInstancePayload", field, false, false, "Int64")
 }
@@ -28347,7 +30203,6 @@ func (ec *executionContext) _RestartPolicy_when(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartPolicy_when(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "RestartWhen")
 }
@@ -28371,7 +30226,6 @@ func (ec *executionContext) _RestartPolicy_backoff(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartPolicy_backoff(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
 }
@@ -28395,7 +30249,6 @@ func (ec *executionContext) _RestartPolicy_longest(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartPolicy_longest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
 }
@@ -28419,7 +30272,6 @@ func (ec *executionContext) _RestartPolicy_attempts(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartPolicy_attempts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Int")
 }
@@ -28443,7 +30295,6 @@ func (ec *executionContext) _RestartPolicy_window(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartPolicy_window(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
 }
@@ -28467,7 +30318,6 @@ func (ec *executionContext) _RestartPolicy_onCheck(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartPolicy_onCheck(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Boolean")
 }
@@ -28491,7 +30341,6 @@ func (ec *executionContext) _RestartServicePayload_service(ctx context.Context, 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartServicePayload",
@@ -28524,7 +30373,6 @@ func (ec *executionContext) _RestartServicePayload_revision(ctx context.Context,
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartServicePayload", field, false, false, "Int64")
 }
@@ -28548,7 +30396,6 @@ func (ec *executionContext) _RevokeAccessKeyPayload_accessKey(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RevokeAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RevokeAccessKeyPayload",
@@ -28581,7 +30428,6 @@ func (ec *executionContext) _RevokeAccessKeyPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RevokeAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevokeAccessKeyPayload", field, false, false, "Int64")
 }
@@ -28605,7 +30451,6 @@ func (ec *executionContext) _RevokeJoinTokenPayload_joinToken(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RevokeJoinTokenPayload_joinToken(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RevokeJoinTokenPayload",
@@ -28638,7 +30483,6 @@ func (ec *executionContext) _RevokeJoinTokenPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RevokeJoinTokenPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevokeJoinTokenPayload", field, false, false, "Int64")
 }
@@ -28662,7 +30506,6 @@ func (ec *executionContext) _RotateAccessKeyPayload_accessKey(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RotateAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RotateAccessKeyPayload",
@@ -28695,7 +30538,6 @@ func (ec *executionContext) _RotateAccessKeyPayload_text(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RotateAccessKeyPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateAccessKeyPayload", field, false, false, "String")
 }
@@ -28719,7 +30561,6 @@ func (ec *executionContext) _RotateAccessKeyPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RotateAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateAccessKeyPayload", field, false, false, "Int64")
 }
@@ -28743,7 +30584,6 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload_certificateAuthor
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_certificateAuthorities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RotateCertificateAuthorityPayload",
@@ -28776,7 +30616,6 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload_revision(ctx cont
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateCertificateAuthorityPayload", field, false, false, "Int64")
 }
@@ -28800,7 +30639,6 @@ func (ec *executionContext) _ServerInfo_version(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "String")
 }
@@ -28824,7 +30662,6 @@ func (ec *executionContext) _ServerInfo_clusterUid(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_clusterUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "ID")
 }
@@ -28848,7 +30685,6 @@ func (ec *executionContext) _ServerInfo_clusterShortId(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_clusterShortId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "String")
 }
@@ -28872,7 +30708,6 @@ func (ec *executionContext) _ServerInfo_epoch(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_epoch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "String")
 }
@@ -28896,7 +30731,6 @@ func (ec *executionContext) _ServerInfo_revision(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Int64")
 }
@@ -28920,7 +30754,6 @@ func (ec *executionContext) _ServerInfo_cursor(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Cursor")
 }
@@ -28944,7 +30777,6 @@ func (ec *executionContext) _ServerInfo_oldestRevision(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_oldestRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Int64")
 }
@@ -28968,7 +30800,6 @@ func (ec *executionContext) _ServerInfo_startedAt(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Time")
 }
@@ -28992,7 +30823,6 @@ func (ec *executionContext) _ServerInfo_heartbeatInterval(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_heartbeatInterval(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Duration")
 }
@@ -29016,7 +30846,6 @@ func (ec *executionContext) _ServerInfo_unhealthyAfter(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_unhealthyAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Duration")
 }
@@ -29040,7 +30869,6 @@ func (ec *executionContext) _ServerInfo_pruneAfter(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_pruneAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Duration")
 }
@@ -29064,7 +30892,6 @@ func (ec *executionContext) _Service_id(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ID")
 }
@@ -29088,7 +30915,6 @@ func (ec *executionContext) _Service_name(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -29112,7 +30938,6 @@ func (ec *executionContext) _Service_instanceId(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_instanceId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ID")
 }
@@ -29136,7 +30961,6 @@ func (ec *executionContext) _Service_instance(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -29169,7 +30993,6 @@ func (ec *executionContext) _Service_node(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -29202,7 +31025,6 @@ func (ec *executionContext) _Service_ownsInstance(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_ownsInstance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Boolean")
 }
@@ -29226,7 +31048,6 @@ func (ec *executionContext) _Service_announced(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_announced(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Boolean")
 }
@@ -29250,7 +31071,6 @@ func (ec *executionContext) _Service_deployUrl(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_deployUrl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -29274,7 +31094,6 @@ func (ec *executionContext) _Service_sha256(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_sha256(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -29298,7 +31117,6 @@ func (ec *executionContext) _Service_command(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -29322,7 +31140,6 @@ func (ec *executionContext) _Service_envNames(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -29346,7 +31163,6 @@ func (ec *executionContext) _Service_user(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -29370,7 +31186,6 @@ func (ec *executionContext) _Service_dir(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -29394,7 +31209,6 @@ func (ec *executionContext) _Service_port(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -29418,7 +31232,6 @@ func (ec *executionContext) _Service_publish(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_publish(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -29451,7 +31264,6 @@ func (ec *executionContext) _Service_checks(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -29484,7 +31296,6 @@ func (ec *executionContext) _Service_checkResults(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_checkResults(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -29517,7 +31328,6 @@ func (ec *executionContext) _Service_restart(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -29550,7 +31360,6 @@ func (ec *executionContext) _Service_registerWhenStable(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_registerWhenStable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -29583,7 +31392,6 @@ func (ec *executionContext) _Service_stableFor(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_stableFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Duration")
 }
@@ -29607,7 +31415,6 @@ func (ec *executionContext) _Service_requireReachable(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_requireReachable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Boolean")
 }
@@ -29631,7 +31438,6 @@ func (ec *executionContext) _Service_drainFor(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_drainFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Duration")
 }
@@ -29655,7 +31461,6 @@ func (ec *executionContext) _Service_drainUntil(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_drainUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -29679,7 +31484,6 @@ func (ec *executionContext) _Service_notRegisteredBecause(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_notRegisteredBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "String")
 }
@@ -29703,7 +31507,6 @@ func (ec *executionContext) _Service_withheld(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_withheld(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "Boolean")
 }
@@ -29727,7 +31530,6 @@ func (ec *executionContext) _Service_registrationProblems(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_registrationProblems(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "String")
 }
@@ -29751,7 +31553,6 @@ func (ec *executionContext) _Service_status(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ServiceStatus")
 }
@@ -29775,7 +31576,6 @@ func (ec *executionContext) _Service_statusReason(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -29799,7 +31599,6 @@ func (ec *executionContext) _Service_health(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_health(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "ServiceHealth")
 }
@@ -29823,7 +31622,6 @@ func (ec *executionContext) _Service_reportedHealth(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_reportedHealth(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ServiceHealth")
 }
@@ -29847,7 +31645,6 @@ func (ec *executionContext) _Service_healthReason(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_healthReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -29871,7 +31668,6 @@ func (ec *executionContext) _Service_unhealthyBecause(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_unhealthyBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -29904,7 +31700,6 @@ func (ec *executionContext) _Service_desired(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "DesiredStatus")
 }
@@ -29928,7 +31723,6 @@ func (ec *executionContext) _Service_generation(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int64")
 }
@@ -29952,7 +31746,6 @@ func (ec *executionContext) _Service_restarts(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_restarts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -29976,7 +31769,6 @@ func (ec *executionContext) _Service_pid(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_pid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -30000,7 +31792,6 @@ func (ec *executionContext) _Service_exitCode(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -30024,7 +31815,6 @@ func (ec *executionContext) _Service_createdAt(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -30048,7 +31838,6 @@ func (ec *executionContext) _Service_startedAt(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -30072,7 +31861,6 @@ func (ec *executionContext) _Service_endedAt(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -30096,7 +31884,6 @@ func (ec *executionContext) _Service_removedAt(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_removedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -30120,7 +31907,6 @@ func (ec *executionContext) _Service_revision(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int64")
 }
@@ -30145,7 +31931,6 @@ func (ec *executionContext) _Service_changes(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -30170,6 +31955,29 @@ func (ec *executionContext) fieldContext_Service_changes(ctx context.Context, fi
 	return fc, nil
 }
 
+func (ec *executionContext) _Service_stopSignal(ctx context.Context, field graphql.CollectedField, obj *muster.Service) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Service_stopSignal(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StopSignal, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_Service_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
+}
+
 func (ec *executionContext) _ServiceAssignment_id(ctx context.Context, field graphql.CollectedField, obj *muster.ServiceAssignment) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -30189,7 +31997,6 @@ func (ec *executionContext) _ServiceAssignment_id(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "ID")
 }
@@ -30213,7 +32020,6 @@ func (ec *executionContext) _ServiceAssignment_generation(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Int64")
 }
@@ -30237,7 +32043,6 @@ func (ec *executionContext) _ServiceAssignment_name(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -30261,7 +32066,6 @@ func (ec *executionContext) _ServiceAssignment_desired(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "DesiredStatus")
 }
@@ -30285,7 +32089,6 @@ func (ec *executionContext) _ServiceAssignment_ended(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_ended(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
 }
@@ -30309,7 +32112,6 @@ func (ec *executionContext) _ServiceAssignment_announced(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_announced(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
 }
@@ -30333,7 +32135,6 @@ func (ec *executionContext) _ServiceAssignment_deployUrl(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_deployUrl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -30357,7 +32158,6 @@ func (ec *executionContext) _ServiceAssignment_sha256(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_sha256(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -30381,7 +32181,6 @@ func (ec *executionContext) _ServiceAssignment_command(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -30405,7 +32204,6 @@ func (ec *executionContext) _ServiceAssignment_env(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Map")
 }
@@ -30429,7 +32227,6 @@ func (ec *executionContext) _ServiceAssignment_user(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -30453,7 +32250,6 @@ func (ec *executionContext) _ServiceAssignment_dir(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -30477,7 +32273,6 @@ func (ec *executionContext) _ServiceAssignment_port(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Int")
 }
@@ -30501,7 +32296,6 @@ func (ec *executionContext) _ServiceAssignment_publish(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_publish(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -30534,7 +32328,6 @@ func (ec *executionContext) _ServiceAssignment_checks(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -30567,7 +32360,6 @@ func (ec *executionContext) _ServiceAssignment_restart(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -30600,7 +32392,6 @@ func (ec *executionContext) _ServiceAssignment_drain(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_drain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Duration")
 }
@@ -30624,7 +32415,6 @@ func (ec *executionContext) _ServiceAssignment_missingEnv(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_missingEnv(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -30648,8 +32438,30 @@ func (ec *executionContext) _ServiceAssignment_record(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_record(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
+}
+
+func (ec *executionContext) _ServiceAssignment_stopSignal(ctx context.Context, field graphql.CollectedField, obj *muster.ServiceAssignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ServiceAssignment_stopSignal(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StopSignal, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ServiceAssignment_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
 
@@ -30672,7 +32484,6 @@ func (ec *executionContext) _ServiceChange_type(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "EventType")
 }
@@ -30696,7 +32507,6 @@ func (ec *executionContext) _ServiceChange_cursor(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, true, false, "Cursor")
 }
@@ -30720,7 +32530,6 @@ func (ec *executionContext) _ServiceChange_revision(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "Int64")
 }
@@ -30744,7 +32553,6 @@ func (ec *executionContext) _ServiceChange_at(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "Time")
 }
@@ -30768,7 +32576,6 @@ func (ec *executionContext) _ServiceChange_kind(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, true, false, "ChangeKind")
 }
@@ -30792,7 +32599,6 @@ func (ec *executionContext) _ServiceChange_reason(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -30816,7 +32622,6 @@ func (ec *executionContext) _ServiceChange_actor(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -30840,7 +32645,6 @@ func (ec *executionContext) _ServiceChange_actorKey(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "ID")
 }
@@ -30864,7 +32668,6 @@ func (ec *executionContext) _ServiceChange_actorAddr(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -30888,7 +32691,6 @@ func (ec *executionContext) _ServiceChange_previousStatus(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -30912,7 +32714,6 @@ func (ec *executionContext) _ServiceChange_status(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -30936,7 +32737,6 @@ func (ec *executionContext) _ServiceChange_left(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "Boolean")
 }
@@ -30960,7 +32760,6 @@ func (ec *executionContext) _ServiceChange_service(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceChange",
@@ -30993,7 +32792,6 @@ func (ec *executionContext) _ServiceConnection_edges(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceConnection",
@@ -31026,7 +32824,6 @@ func (ec *executionContext) _ServiceConnection_pageInfo(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceConnection",
@@ -31059,7 +32856,6 @@ func (ec *executionContext) _ServiceConnection_totalCount(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceConnection", field, true, false, "Int")
 }
@@ -31083,7 +32879,6 @@ func (ec *executionContext) _ServiceEdge_cursor(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceEdge", field, false, false, "String")
 }
@@ -31107,7 +32902,6 @@ func (ec *executionContext) _ServiceEdge_node(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceEdge",
@@ -31140,7 +32934,6 @@ func (ec *executionContext) _StartInstancePayload_instance(ctx context.Context, 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_StartInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StartInstancePayload",
@@ -31173,7 +32966,6 @@ func (ec *executionContext) _StartInstancePayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StartInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StartInstancePayload", field, false, false, "Int64")
 }
@@ -31197,7 +32989,6 @@ func (ec *executionContext) _StartServicePayload_service(ctx context.Context, fi
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_StartServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StartServicePayload",
@@ -31230,7 +33021,6 @@ func (ec *executionContext) _StartServicePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StartServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StartServicePayload", field, false, false, "Int64")
 }
@@ -31254,7 +33044,6 @@ func (ec *executionContext) _StatusCount_status(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StatusCount_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StatusCount", field, false, false, "String")
 }
@@ -31278,7 +33067,6 @@ func (ec *executionContext) _StatusCount_count(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StatusCount_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StatusCount", field, false, false, "Int")
 }
@@ -31302,7 +33090,6 @@ func (ec *executionContext) _StopInstancePayload_instance(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_StopInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StopInstancePayload",
@@ -31335,7 +33122,6 @@ func (ec *executionContext) _StopInstancePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StopInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StopInstancePayload", field, false, false, "Int64")
 }
@@ -31359,7 +33145,6 @@ func (ec *executionContext) _StopServicePayload_service(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_StopServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StopServicePayload",
@@ -31392,7 +33177,6 @@ func (ec *executionContext) _StopServicePayload_revision(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StopServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StopServicePayload", field, false, false, "Int64")
 }
@@ -31435,7 +33219,6 @@ func (ec *executionContext) _Subscription_healthChanges(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_healthChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -31498,7 +33281,6 @@ func (ec *executionContext) _Subscription_nodeChanges(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_nodeChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -31561,7 +33343,6 @@ func (ec *executionContext) _Subscription_instanceChanges(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_instanceChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -31624,7 +33405,6 @@ func (ec *executionContext) _Subscription_serviceChanges(ctx context.Context, fi
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_serviceChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -31687,7 +33467,6 @@ func (ec *executionContext) _Subscription_registrationChanges(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_registrationChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -31750,7 +33529,6 @@ func (ec *executionContext) _Subscription_instanceLogs(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_instanceLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -31813,7 +33591,6 @@ func (ec *executionContext) _Subscription_serviceLogs(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_serviceLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -31876,7 +33653,6 @@ func (ec *executionContext) _Subscription_agentRequests(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_agentRequests(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -31920,7 +33696,6 @@ func (ec *executionContext) _TerminateInstancePayload_instance(ctx context.Conte
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_TerminateInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TerminateInstancePayload",
@@ -31953,7 +33728,6 @@ func (ec *executionContext) _TerminateInstancePayload_revision(ctx context.Conte
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TerminateInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TerminateInstancePayload", field, false, false, "Int64")
 }
@@ -31977,7 +33751,6 @@ func (ec *executionContext) _TokenUse_nodeId(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TokenUse_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "ID")
 }
@@ -32001,7 +33774,6 @@ func (ec *executionContext) _TokenUse_key(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TokenUse_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "ID")
 }
@@ -32025,7 +33797,6 @@ func (ec *executionContext) _TokenUse_at(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TokenUse_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "Time")
 }
@@ -32049,7 +33820,6 @@ func (ec *executionContext) _TokenUse_addr(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TokenUse_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "String")
 }
@@ -32073,7 +33843,6 @@ func (ec *executionContext) _UncordonNodePayload_node(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_UncordonNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "UncordonNodePayload",
@@ -32106,7 +33875,6 @@ func (ec *executionContext) _UncordonNodePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_UncordonNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("UncordonNodePayload", field, false, false, "Int64")
 }
@@ -32130,7 +33898,6 @@ func (ec *executionContext) _Usage_cpuPercent(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Usage_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Float")
 }
@@ -32154,7 +33921,6 @@ func (ec *executionContext) _Usage_memoryMb(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Usage_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Int")
 }
@@ -32178,7 +33944,6 @@ func (ec *executionContext) _Usage_memoryPeakMb(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Usage_memoryPeakMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Int")
 }
@@ -32202,7 +33967,6 @@ func (ec *executionContext) _Usage_diskMb(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Usage_diskMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Int")
 }
@@ -32226,7 +33990,6 @@ func (ec *executionContext) _Usage_diskAt(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Usage_diskAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Time")
 }
@@ -32250,7 +34013,6 @@ func (ec *executionContext) _Usage_at(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Usage_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Time")
 }
@@ -32274,7 +34036,6 @@ func (ec *executionContext) _VerifyFeedPayload_findings(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VerifyFeedPayload_findings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VerifyFeedPayload",
@@ -32307,7 +34068,6 @@ func (ec *executionContext) _Volume_name(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, false, false, "String")
 }
@@ -32331,7 +34091,6 @@ func (ec *executionContext) _Volume_node(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Volume",
@@ -32364,7 +34123,6 @@ func (ec *executionContext) _Volume_removing(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_removing(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, false, false, "Boolean")
 }
@@ -32388,7 +34146,6 @@ func (ec *executionContext) _Volume_instances(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Volume",
@@ -32421,7 +34178,6 @@ func (ec *executionContext) _VolumeConnection_edges(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeConnection",
@@ -32454,7 +34210,6 @@ func (ec *executionContext) _VolumeConnection_pageInfo(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeConnection",
@@ -32487,7 +34242,6 @@ func (ec *executionContext) _VolumeConnection_totalCount(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeConnection", field, true, false, "Int")
 }
@@ -32511,7 +34265,6 @@ func (ec *executionContext) _VolumeEdge_cursor(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeEdge", field, false, false, "String")
 }
@@ -32535,7 +34288,6 @@ func (ec *executionContext) _VolumeEdge_node(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeEdge",
@@ -32568,7 +34320,6 @@ func (ec *executionContext) _VolumeMount_name(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeMount_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -32592,7 +34343,6 @@ func (ec *executionContext) _VolumeMount_hostPath(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeMount_hostPath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -32616,7 +34366,6 @@ func (ec *executionContext) _VolumeMount_path(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeMount_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -32640,7 +34389,6 @@ func (ec *executionContext) _VolumeMount_readOnly(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeMount_readOnly(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "Boolean")
 }
@@ -32664,7 +34412,6 @@ func (ec *executionContext) ___Directive_name(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Directive_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, false, false, "String")
 }
@@ -32688,7 +34435,6 @@ func (ec *executionContext) ___Directive_description(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Directive_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, true, false, "String")
 }
@@ -32712,7 +34458,6 @@ func (ec *executionContext) ___Directive_isRepeatable(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Directive_isRepeatable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, false, false, "Boolean")
 }
@@ -32736,7 +34481,6 @@ func (ec *executionContext) ___Directive_locations(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Directive_locations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, false, false, "__DirectiveLocation")
 }
@@ -32761,7 +34505,6 @@ func (ec *executionContext) ___Directive_args(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Directive_args(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Directive",
@@ -32805,7 +34548,6 @@ func (ec *executionContext) ___EnumValue_name(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___EnumValue_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, false, false, "String")
 }
@@ -32829,7 +34571,6 @@ func (ec *executionContext) ___EnumValue_description(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___EnumValue_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, true, false, "String")
 }
@@ -32853,7 +34594,6 @@ func (ec *executionContext) ___EnumValue_isDeprecated(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___EnumValue_isDeprecated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, true, false, "Boolean")
 }
@@ -32877,7 +34617,6 @@ func (ec *executionContext) ___EnumValue_deprecationReason(ctx context.Context, 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___EnumValue_deprecationReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, true, false, "String")
 }
@@ -32901,7 +34640,6 @@ func (ec *executionContext) ___Field_name(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Field_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, false, false, "String")
 }
@@ -32925,7 +34663,6 @@ func (ec *executionContext) ___Field_description(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Field_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, true, false, "String")
 }
@@ -32950,7 +34687,6 @@ func (ec *executionContext) ___Field_args(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Field_args(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Field",
@@ -32994,7 +34730,6 @@ func (ec *executionContext) ___Field_type(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Field_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Field",
@@ -33027,7 +34762,6 @@ func (ec *executionContext) ___Field_isDeprecated(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Field_isDeprecated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, true, false, "Boolean")
 }
@@ -33051,7 +34785,6 @@ func (ec *executionContext) ___Field_deprecationReason(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Field_deprecationReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, true, false, "String")
 }
@@ -33075,7 +34808,6 @@ func (ec *executionContext) ___InputValue_name(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___InputValue_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, false, false, "String")
 }
@@ -33099,7 +34831,6 @@ func (ec *executionContext) ___InputValue_description(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___InputValue_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, true, false, "String")
 }
@@ -33123,7 +34854,6 @@ func (ec *executionContext) ___InputValue_type(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___InputValue_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__InputValue",
@@ -33156,7 +34886,6 @@ func (ec *executionContext) ___InputValue_defaultValue(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___InputValue_defaultValue(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, false, false, "String")
 }
@@ -33180,7 +34909,6 @@ func (ec *executionContext) ___InputValue_isDeprecated(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___InputValue_isDeprecated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, true, false, "Boolean")
 }
@@ -33204,7 +34932,6 @@ func (ec *executionContext) ___InputValue_deprecationReason(ctx context.Context,
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___InputValue_deprecationReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, true, false, "String")
 }
@@ -33228,7 +34955,6 @@ func (ec *executionContext) ___Schema_description(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Schema_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Schema", field, true, false, "String")
 }
@@ -33252,7 +34978,6 @@ func (ec *executionContext) ___Schema_types(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Schema_types(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -33285,7 +35010,6 @@ func (ec *executionContext) ___Schema_queryType(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Schema_queryType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -33318,7 +35042,6 @@ func (ec *executionContext) ___Schema_mutationType(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Schema_mutationType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -33351,7 +35074,6 @@ func (ec *executionContext) ___Schema_subscriptionType(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Schema_subscriptionType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -33384,7 +35106,6 @@ func (ec *executionContext) ___Schema_directives(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Schema_directives(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -33417,7 +35138,6 @@ func (ec *executionContext) ___Type_kind(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "__TypeKind")
 }
@@ -33441,7 +35161,6 @@ func (ec *executionContext) ___Type_name(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "String")
 }
@@ -33465,7 +35184,6 @@ func (ec *executionContext) ___Type_description(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "String")
 }
@@ -33489,7 +35207,6 @@ func (ec *executionContext) ___Type_specifiedByURL(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_specifiedByURL(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "String")
 }
@@ -33514,7 +35231,6 @@ func (ec *executionContext) ___Type_fields(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_fields(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -33558,7 +35274,6 @@ func (ec *executionContext) ___Type_interfaces(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_interfaces(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -33591,7 +35306,6 @@ func (ec *executionContext) ___Type_possibleTypes(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_possibleTypes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -33625,7 +35339,6 @@ func (ec *executionContext) ___Type_enumValues(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_enumValues(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -33670,7 +35383,6 @@ func (ec *executionContext) ___Type_inputFields(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_inputFields(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -33714,7 +35426,6 @@ func (ec *executionContext) ___Type_ofType(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_ofType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -33747,7 +35458,6 @@ func (ec *executionContext) ___Type_isOneOf(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_isOneOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "Boolean")
 }
@@ -34026,8 +35736,11 @@ func (ec *executionContext) unmarshalInputCheckInput(ctx context.Context, obj an
 	if _, present := asMap["passAfter"]; !present {
 		asMap["passAfter"] = 1
 	}
+	if _, present := asMap["startPeriod"]; !present {
+		asMap["startPeriod"] = "0s"
+	}
 
-	fieldsInOrder := [...]string{"name", "kind", "command", "port", "path", "tls", "skipVerify", "status", "body", "interval", "timeout", "tries", "pause", "initialDelay", "failAfter", "passAfter"}
+	fieldsInOrder := [...]string{"name", "kind", "command", "port", "path", "tls", "skipVerify", "status", "body", "interval", "timeout", "tries", "pause", "initialDelay", "failAfter", "passAfter", "startPeriod"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -34146,6 +35859,13 @@ func (ec *executionContext) unmarshalInputCheckInput(ctx context.Context, obj an
 				return it, err
 			}
 			it.PassAfter = data
+		case "startPeriod":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("startPeriod"))
+			data, err := ec.unmarshalODuration2timeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.StartPeriod = data
 		}
 	}
 	return it, nil
@@ -34522,8 +36242,14 @@ func (ec *executionContext) unmarshalInputDeployServiceInput(ctx context.Context
 	if _, present := asMap["requestId"]; !present {
 		asMap["requestId"] = ""
 	}
+	if _, present := asMap["stopSignal"]; !present {
+		asMap["stopSignal"] = ""
+	}
+	if _, present := asMap["skipImageCheck"]; !present {
+		asMap["skipImageCheck"] = false
+	}
 
-	fieldsInOrder := [...]string{"instanceId", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "image", "nodeId", "nodeSelector", "queue", "name", "deployUrl", "sha256", "command", "env", "user", "dir", "port", "publish", "checks", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "requestId"}
+	fieldsInOrder := [...]string{"instanceId", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "image", "nodeId", "nodeSelector", "queue", "name", "deployUrl", "sha256", "command", "env", "user", "dir", "port", "publish", "checks", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "requestId", "entrypoint", "capabilities", "stopSignal", "skipImageCheck"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -34719,6 +36445,34 @@ func (ec *executionContext) unmarshalInputDeployServiceInput(ctx context.Context
 				return it, err
 			}
 			it.RequestID = data
+		case "entrypoint":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("entrypoint"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Entrypoint = data
+		case "capabilities":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("capabilities"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Capabilities = data
+		case "stopSignal":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("stopSignal"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.StopSignal = data
+		case "skipImageCheck":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("skipImageCheck"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.SkipImageCheck = data
 		}
 	}
 	return it, nil
@@ -35160,8 +36914,11 @@ func (ec *executionContext) unmarshalInputInstanceReportInput(ctx context.Contex
 	if _, present := asMap["diskLimitMb"]; !present {
 		asMap["diskLimitMb"] = 0
 	}
+	if _, present := asMap["capabilityMask"]; !present {
+		asMap["capabilityMask"] = ""
+	}
 
-	fieldsInOrder := [...]string{"machine", "epoch", "id", "name", "generation", "status", "reason", "pid", "exitCode", "output", "addr", "cpuLimit", "memLimitMb", "baseImage", "imageDigest", "volumes", "diskLimitMb", "services"}
+	fieldsInOrder := [...]string{"machine", "epoch", "id", "name", "generation", "status", "reason", "pid", "exitCode", "output", "addr", "cpuLimit", "memLimitMb", "baseImage", "imageDigest", "volumes", "diskLimitMb", "services", "capabilityMask", "addedCapabilities"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -35294,6 +37051,20 @@ func (ec *executionContext) unmarshalInputInstanceReportInput(ctx context.Contex
 				return it, err
 			}
 			it.Services = data
+		case "capabilityMask":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("capabilityMask"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.CapabilityMask = data
+		case "addedCapabilities":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("addedCapabilities"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.AddedCapabilities = data
 		}
 	}
 	return it, nil
@@ -35561,7 +37332,7 @@ func (ec *executionContext) unmarshalInputLaunchInstanceInput(ctx context.Contex
 		asMap["requestId"] = ""
 	}
 
-	fieldsInOrder := [...]string{"type", "cpuLimit", "memLimitMb", "name", "image", "command", "env", "labels", "nodeSelector", "volumes", "diskLimitMb", "nodeId", "queue", "queueTimeout", "requestId"}
+	fieldsInOrder := [...]string{"type", "cpuLimit", "memLimitMb", "name", "image", "command", "env", "labels", "nodeSelector", "volumes", "diskLimitMb", "nodeId", "queue", "queueTimeout", "requestId", "entrypoint", "capabilities"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -35673,6 +37444,20 @@ func (ec *executionContext) unmarshalInputLaunchInstanceInput(ctx context.Contex
 				return it, err
 			}
 			it.RequestID = data
+		case "entrypoint":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("entrypoint"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Entrypoint = data
+		case "capabilities":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("capabilities"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Capabilities = data
 		}
 	}
 	return it, nil
@@ -35687,6 +37472,141 @@ func (ec *executionContext) unmarshalInputLaunchInstanceInput(ctx context.Contex
 func UnmarshalLaunchInstanceInput(ctx context.Context, raw any) (muster.LaunchInstanceInput, error) {
 	var out muster.LaunchInstanceInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "LaunchInstanceInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputLoginRegistryInput(ctx context.Context, obj any) (muster.RegistryLogin, error) {
+	var it muster.RegistryLogin
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["username"]; !present {
+		asMap["username"] = ""
+	}
+	if _, present := asMap["password"]; !present {
+		asMap["password"] = ""
+	}
+	if _, present := asMap["identityToken"]; !present {
+		asMap["identityToken"] = ""
+	}
+	if _, present := asMap["ca"]; !present {
+		asMap["ca"] = ""
+	}
+	if _, present := asMap["plainHttp"]; !present {
+		asMap["plainHttp"] = false
+	}
+
+	fieldsInOrder := [...]string{"host", "username", "password", "identityToken", "ca", "plainHttp"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "host":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("host"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Host = data
+		case "username":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("username"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Username = data
+		case "password":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("password"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Password = data
+		case "identityToken":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("identityToken"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.IdentityToken = data
+		case "ca":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("ca"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.CA = data
+		case "plainHttp":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("plainHttp"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.PlainHTTP = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalLoginRegistryInput unmarshals raw into the LoginRegistryInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalLoginRegistryInput(ctx context.Context, raw any) (muster.RegistryLogin, error) {
+	var out muster.RegistryLogin
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "LoginRegistryInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputLogoutRegistryInput(ctx context.Context, obj any) (LogoutRegistryInput, error) {
+	var it LogoutRegistryInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"host"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "host":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("host"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Host = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalLogoutRegistryInput unmarshals raw into the LogoutRegistryInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalLogoutRegistryInput(ctx context.Context, raw any) (LogoutRegistryInput, error) {
+	var out LogoutRegistryInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "LogoutRegistryInput", raw, &out)
 	return out, err
 }
 
@@ -35963,6 +37883,76 @@ func (ec *executionContext) unmarshalInputPublishInput(ctx context.Context, obj 
 func UnmarshalPublishInput(ctx context.Context, raw any) (muster.Published, error) {
 	var out muster.Published
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "PublishInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputPullImageInput(ctx context.Context, obj any) (muster.PullImageInput, error) {
+	var it muster.PullImageInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["name"]; !present {
+		asMap["name"] = ""
+	}
+	if _, present := asMap["id"]; !present {
+		asMap["id"] = ""
+	}
+
+	fieldsInOrder := [...]string{"reference", "name", "id", "wait"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "reference":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("reference"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Reference = data
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		case "wait":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("wait"))
+			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Wait = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalPullImageInput unmarshals raw into the PullImageInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalPullImageInput(ctx context.Context, raw any) (muster.PullImageInput, error) {
+	var out muster.PullImageInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "PullImageInput", raw, &out)
 	return out, err
 }
 
@@ -38386,6 +40376,21 @@ func (ec *executionContext) _Assignment(ctx context.Context, sel ast.SelectionSe
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "entrypoint":
+			out.Values[i] = ec._Assignment_entrypoint(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "idle":
+			out.Values[i] = ec._Assignment_idle(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "capabilities":
+			out.Values[i] = ec._Assignment_capabilities(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -39084,6 +41089,11 @@ func (ec *executionContext) _Check(ctx context.Context, sel ast.SelectionSet, ob
 			}
 		case "passAfter":
 			out.Values[i] = ec._Check_passAfter(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "startPeriod":
+			out.Values[i] = ec._Check_startPeriod(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -39817,6 +41827,11 @@ func (ec *executionContext) _ExecRequest(ctx context.Context, sel ast.SelectionS
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "tools":
+			out.Values[i] = ec._ExecRequest_tools(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -40090,46 +42105,135 @@ func (ec *executionContext) _Image(ctx context.Context, sel ast.SelectionSet, ob
 		case "name":
 			out.Values[i] = ec._Image_name(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "digest":
 			out.Values[i] = ec._Image_digest(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "size":
 			out.Values[i] = ec._Image_size(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "sharedSize":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Image_sharedSize(ctx, field, obj)
+				})
+		case "oci":
+			out.Values[i] = ec._Image_oci(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "unpackedSize":
 			out.Values[i] = ec._Image_unpackedSize(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "entries":
 			out.Values[i] = ec._Image_entries(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "boot":
 			out.Values[i] = ec._Image_boot(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "source":
 			out.Values[i] = ec._Image_source(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "importedAt":
 			out.Values[i] = ec._Image_importedAt(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "revision":
 			out.Values[i] = ec._Image_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var imageConfigImplementors = []string{"ImageConfig"}
+
+func (ec *executionContext) _ImageConfig(ctx context.Context, sel ast.SelectionSet, obj *muster.ImageConfig) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, imageConfigImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ImageConfig")
+		case "entrypoint":
+			out.Values[i] = ec._ImageConfig_entrypoint(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "command":
+			out.Values[i] = ec._ImageConfig_command(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "envNames":
+			out.Values[i] = ec._ImageConfig_envNames(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "user":
+			out.Values[i] = ec._ImageConfig_user(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "dir":
+			out.Values[i] = ec._ImageConfig_dir(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "stopSignal":
+			out.Values[i] = ec._ImageConfig_stopSignal(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "ports":
+			out.Values[i] = ec._ImageConfig_ports(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumes":
+			out.Values[i] = ec._ImageConfig_volumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "labels":
+			out.Values[i] = ec._ImageConfig_labels(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "check":
+			out.Values[i] = ec._ImageConfig_check(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
 		default:
@@ -40230,6 +42334,178 @@ func (ec *executionContext) _ImageEdge(ctx context.Context, sel ast.SelectionSet
 	return out
 }
 
+var imageLayerImplementors = []string{"ImageLayer"}
+
+func (ec *executionContext) _ImageLayer(ctx context.Context, sel ast.SelectionSet, obj *muster.ImageLayer) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, imageLayerImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ImageLayer")
+		case "digest":
+			out.Values[i] = ec._ImageLayer_digest(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "size":
+			out.Values[i] = ec._ImageLayer_size(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var imagePortImplementors = []string{"ImagePort"}
+
+func (ec *executionContext) _ImagePort(ctx context.Context, sel ast.SelectionSet, obj *muster.ImagePort) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, imagePortImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ImagePort")
+		case "port":
+			out.Values[i] = ec._ImagePort_port(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "protocol":
+			out.Values[i] = ec._ImagePort_protocol(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var imagePullImplementors = []string{"ImagePull"}
+
+func (ec *executionContext) _ImagePull(ctx context.Context, sel ast.SelectionSet, obj *muster.ImagePull) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, imagePullImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ImagePull")
+		case "id":
+			out.Values[i] = ec._ImagePull_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "reference":
+			out.Values[i] = ec._ImagePull_reference(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "bytes":
+			out.Values[i] = ec._ImagePull_bytes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "total":
+			out.Values[i] = ec._ImagePull_total(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "problem":
+			out.Values[i] = ec._ImagePull_problem(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "image":
+			out.Values[i] = ec._ImagePull_image(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var imageTagImplementors = []string{"ImageTag"}
+
+func (ec *executionContext) _ImageTag(ctx context.Context, sel ast.SelectionSet, obj *muster.ImageTag) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, imageTagImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ImageTag")
+		case "digest":
+			out.Values[i] = ec._ImageTag_digest(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "problem":
+			out.Values[i] = ec._ImageTag_problem(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var instanceImplementors = []string{"Instance"}
 
 func (ec *executionContext) _Instance(ctx context.Context, sel ast.SelectionSet, obj *muster.Instance) graphql.Marshaler {
@@ -40279,6 +42555,16 @@ func (ec *executionContext) _Instance(ctx context.Context, sel ast.SelectionSet,
 			}
 		case "imageDigest":
 			out.Values[i] = ec._Instance_imageDigest(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "entrypoint":
+			out.Values[i] = ec._Instance_entrypoint(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "capabilities":
+			out.Values[i] = ec._Instance_capabilities(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
@@ -41050,6 +43336,82 @@ func (ec *executionContext) _LogRequest(ctx context.Context, sel ast.SelectionSe
 	return out
 }
 
+var loginRegistryPayloadImplementors = []string{"LoginRegistryPayload"}
+
+func (ec *executionContext) _LoginRegistryPayload(ctx context.Context, sel ast.SelectionSet, obj *LoginRegistryPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, loginRegistryPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("LoginRegistryPayload")
+		case "login":
+			out.Values[i] = ec._LoginRegistryPayload_login(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._LoginRegistryPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var logoutRegistryPayloadImplementors = []string{"LogoutRegistryPayload"}
+
+func (ec *executionContext) _LogoutRegistryPayload(ctx context.Context, sel ast.SelectionSet, obj *LogoutRegistryPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, logoutRegistryPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("LogoutRegistryPayload")
+		case "login":
+			out.Values[i] = ec._LogoutRegistryPayload_login(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._LogoutRegistryPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var mutationImplementors = []string{"Mutation"}
 
 func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet) graphql.Marshaler {
@@ -41184,6 +43546,27 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 		case "removeImage":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_removeImage(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "pullImage":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_pullImage(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "loginRegistry":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_loginRegistry(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "logoutRegistry":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_logoutRegistry(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -41808,6 +44191,54 @@ func (ec *executionContext) _NodeEdge(ctx context.Context, sel ast.SelectionSet,
 	return out
 }
 
+var oCIImageImplementors = []string{"OCIImage"}
+
+func (ec *executionContext) _OCIImage(ctx context.Context, sel ast.SelectionSet, obj *muster.OCIImage) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, oCIImageImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("OCIImage")
+		case "reference":
+			out.Values[i] = ec._OCIImage_reference(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "architectures":
+			out.Values[i] = ec._OCIImage_architectures(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "config":
+			out.Values[i] = ec._OCIImage_config(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "layers":
+			out.Values[i] = ec._OCIImage_layers(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var pageInfoImplementors = []string{"PageInfo"}
 
 func (ec *executionContext) _PageInfo(ctx context.Context, sel ast.SelectionSet, obj *muster.PageInfo) graphql.Marshaler {
@@ -42048,6 +44479,44 @@ func (ec *executionContext) _Published(ctx context.Context, sel ast.SelectionSet
 	return out
 }
 
+var pullImagePayloadImplementors = []string{"PullImagePayload"}
+
+func (ec *executionContext) _PullImagePayload(ctx context.Context, sel ast.SelectionSet, obj *PullImagePayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, pullImagePayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("PullImagePayload")
+		case "pull":
+			out.Values[i] = ec._PullImagePayload_pull(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._PullImagePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var queryImplementors = []string{"Query"}
 
 func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) graphql.Marshaler {
@@ -42108,6 +44577,24 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				true, false,
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_image(ctx, field)
+				})
+		case "imageTag":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_imageTag(ctx, field)
+				})
+		case "storedLayers":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_storedLayers(ctx, field)
+				})
+		case "registryLogins":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_registryLogins(ctx, field)
 				})
 		case "images":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
@@ -42701,6 +45188,54 @@ func (ec *executionContext) _Registrations(ctx context.Context, sel ast.Selectio
 			}
 		case "revision":
 			out.Values[i] = ec._Registrations_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var registryLoginImplementors = []string{"RegistryLogin"}
+
+func (ec *executionContext) _RegistryLogin(ctx context.Context, sel ast.SelectionSet, obj *muster.RegistryLogin) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, registryLoginImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RegistryLogin")
+		case "host":
+			out.Values[i] = ec._RegistryLogin_host(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "username":
+			out.Values[i] = ec._RegistryLogin_username(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "hasCa":
+			out.Values[i] = ec._RegistryLogin_hasCa(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "plainHttp":
+			out.Values[i] = ec._RegistryLogin_plainHttp(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -43634,6 +46169,11 @@ func (ec *executionContext) _Service(ctx context.Context, sel ast.SelectionSet, 
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Service_changes(ctx, field, obj)
 				})
+		case "stopSignal":
+			out.Values[i] = ec._Service_stopSignal(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -43754,6 +46294,11 @@ func (ec *executionContext) _ServiceAssignment(ctx context.Context, sel ast.Sele
 			}
 		case "record":
 			out.Values[i] = ec._ServiceAssignment_record(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "stopSignal":
+			out.Values[i] = ec._ServiceAssignment_stopSignal(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -45657,6 +48202,10 @@ func (ec *executionContext) marshalNImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmus
 	return ec._Image(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalNImageConfig2githubᚗcomᚋmusterᚑcloudᚋmusterᚐImageConfig(ctx context.Context, sel ast.SelectionSet, v muster.ImageConfig) graphql.Marshaler {
+	return ec._ImageConfig(ctx, sel, &v)
+}
+
 func (ec *executionContext) marshalNImageEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐImageEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.ImageEdge) graphql.Marshaler {
 	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
 		fc := graphql.GetFieldContext(ctx)
@@ -45679,6 +48228,46 @@ func (ec *executionContext) marshalNImageEdge2ᚖgithubᚗcomᚋmusterᚑcloud�
 		return graphql.Null
 	}
 	return ec._ImageEdge(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNImageLayer2githubᚗcomᚋmusterᚑcloudᚋmusterᚐImageLayer(ctx context.Context, sel ast.SelectionSet, v muster.ImageLayer) graphql.Marshaler {
+	return ec._ImageLayer(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNImageLayer2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐImageLayerᚄ(ctx context.Context, sel ast.SelectionSet, v []muster.ImageLayer) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNImageLayer2githubᚗcomᚋmusterᚑcloudᚋmusterᚐImageLayer(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNImagePort2githubᚗcomᚋmusterᚑcloudᚋmusterᚐImagePort(ctx context.Context, sel ast.SelectionSet, v muster.ImagePort) graphql.Marshaler {
+	return ec._ImagePort(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNImagePort2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐImagePortᚄ(ctx context.Context, sel ast.SelectionSet, v []muster.ImagePort) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNImagePort2githubᚗcomᚋmusterᚑcloudᚋmusterᚐImagePort(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
 }
 
 func (ec *executionContext) marshalNInstance2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Instance) graphql.Marshaler {
@@ -45887,6 +48476,16 @@ func (ec *executionContext) unmarshalNLaunchInstanceInput2githubᚗcomᚋmuster�
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNLoginRegistryInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRegistryLogin(ctx context.Context, v any) (muster.RegistryLogin, error) {
+	res, err := ec.unmarshalInputLoginRegistryInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNLogoutRegistryInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLogoutRegistryInput(ctx context.Context, v any) (LogoutRegistryInput, error) {
+	res, err := ec.unmarshalInputLogoutRegistryInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNMachineUsageInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMachineUsageInput(ctx context.Context, v any) (muster.MachineUsageInput, error) {
 	res, err := ec.unmarshalInputMachineUsageInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -46058,6 +48657,11 @@ func (ec *executionContext) marshalNPortProtocol2githubᚗcomᚋmusterᚑcloud�
 	return res
 }
 
+func (ec *executionContext) unmarshalNPullImageInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPullImageInput(ctx context.Context, v any) (muster.PullImageInput, error) {
+	res, err := ec.unmarshalInputPullImageInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) marshalNRefusal2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRefusal(ctx context.Context, sel ast.SelectionSet, v *muster.Refusal) graphql.Marshaler {
 	if v == nil {
 		graphql.AddInvalidNullError(ctx, "Refusal!")
@@ -46128,6 +48732,14 @@ func (ec *executionContext) marshalNRegistrationSpec2ᚕgithubᚗcomᚋmusterᚑ
 func (ec *executionContext) unmarshalNRegistrationSpecInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRegistrationSpec(ctx context.Context, v any) (muster.RegistrationSpec, error) {
 	res, err := ec.unmarshalInputRegistrationSpecInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNRegistryLogin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRegistryLogin(ctx context.Context, sel ast.SelectionSet, v *muster.RegistryLogin) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "RegistryLogin!")
+		return graphql.Null
+	}
+	return ec._RegistryLogin(ctx, sel, v)
 }
 
 func (ec *executionContext) unmarshalNReleaseBrakeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReleaseBrakeInput(ctx context.Context, v any) (ReleaseBrakeInput, error) {
@@ -46876,6 +49488,13 @@ func (ec *executionContext) marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloud�
 	return res
 }
 
+func (ec *executionContext) marshalOCheck2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCheck(ctx context.Context, sel ast.SelectionSet, v *muster.Check) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Check(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalOCheckInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCheckᚄ(ctx context.Context, v any) ([]muster.Check, error) {
 	if v == nil {
 		return nil, nil
@@ -47198,6 +49817,20 @@ func (ec *executionContext) marshalOImageConnection2ᚖgithubᚗcomᚋmusterᚑc
 	return ec._ImageConnection(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOImagePull2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐImagePull(ctx context.Context, sel ast.SelectionSet, v *muster.ImagePull) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ImagePull(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOImageTag2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐImageTag(ctx context.Context, sel ast.SelectionSet, v *muster.ImageTag) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ImageTag(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOInstance2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐInstance(ctx context.Context, sel ast.SelectionSet, v *muster.Instance) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -47449,6 +50082,20 @@ func (ec *executionContext) marshalOLogRequest2ᚖgithubᚗcomᚋmusterᚑcloud�
 	return ec._LogRequest(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOLoginRegistryPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLoginRegistryPayload(ctx context.Context, sel ast.SelectionSet, v *LoginRegistryPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._LoginRegistryPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOLogoutRegistryPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLogoutRegistryPayload(ctx context.Context, sel ast.SelectionSet, v *LogoutRegistryPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._LogoutRegistryPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMap(ctx context.Context, v any) (muster.Map, error) {
 	if v == nil {
 		return nil, nil
@@ -47589,6 +50236,13 @@ func (ec *executionContext) marshalONodeStatus2ᚕgithubᚗcomᚋmusterᚑcloud�
 	return ret
 }
 
+func (ec *executionContext) marshalOOCIImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐOCIImage(ctx context.Context, sel ast.SelectionSet, v *muster.OCIImage) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._OCIImage(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOPeerChanges2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPeerChanges(ctx context.Context, sel ast.SelectionSet, v *muster.PeerChanges) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -47629,6 +50283,13 @@ func (ec *executionContext) marshalOPublished2ᚖgithubᚗcomᚋmusterᚑcloud�
 		return graphql.Null
 	}
 	return ec._Published(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOPullImagePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPullImagePayload(ctx context.Context, sel ast.SelectionSet, v *PullImagePayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._PullImagePayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalORefusal2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRefusalᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Refusal) graphql.Marshaler {
@@ -47715,6 +50376,32 @@ func (ec *executionContext) marshalORegistrations2ᚖgithubᚗcomᚋmusterᚑclo
 		return graphql.Null
 	}
 	return ec._Registrations(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalORegistryLogin2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRegistryLoginᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.RegistryLogin) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNRegistryLogin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRegistryLogin(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalORegistryLogin2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRegistryLogin(ctx context.Context, sel ast.SelectionSet, v *muster.RegistryLogin) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RegistryLogin(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOReleaseBrakePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReleaseBrakePayload(ctx context.Context, sel ast.SelectionSet, v *ReleaseBrakePayload) graphql.Marshaler {

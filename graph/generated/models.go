@@ -143,11 +143,43 @@ type LaunchInstancePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `loginRegistry`.
+type LoginRegistryPayload struct {
+	// The stored settings.
+	Login *muster.RegistryLogin `json:"login,omitempty"`
+	// The present revision. Logins are not in the change log.
+	Revision int64 `json:"revision"`
+}
+
+// The registry to log out of.
+type LogoutRegistryInput struct {
+	// The host of the registry.
+	Host string `json:"host"`
+}
+
+// The result of `logoutRegistry`.
+type LogoutRegistryPayload struct {
+	// The deleted settings.
+	Login *muster.RegistryLogin `json:"login,omitempty"`
+	// The present revision. Logins are not in the change log.
+	Revision int64 `json:"revision"`
+}
+
 // Write operations.
-type Mutation struct{}
+type Mutation struct {
+}
+
+// The result of `pullImage`.
+type PullImagePayload struct {
+	// The progress of the pull.
+	Pull *muster.ImagePull `json:"pull,omitempty"`
+	// The revision at which the image was committed, or the present one while the pull continues.
+	Revision int64 `json:"revision"`
+}
 
 // Read operations.
-type Query struct{}
+type Query struct {
+}
 
 // The result of `registerNode`.
 type RegisterNodePayload struct {
@@ -409,7 +441,8 @@ type StopServicePayload struct {
 }
 
 // Streams of events. The `…Changes` streams deliver each change exactly once and resume from a cursor.
-type Subscription struct{}
+type Subscription struct {
+}
 
 // The instance to terminate.
 type TerminateInstanceInput struct {

@@ -1,5 +1,5 @@
-// Package images stores the archives of images in the server's data directory, in canonical form and one file per
-// digest.
+// Package images stores the archives of images in the server's data directory, one file per digest: a file tree in
+// its canonical form, and an OCI image as a manifest and its layers, which images share.
 //
 // Guarantees: an archive appears completely or not at all, even after a crash or when the disk is full. A refused
 // import leaves no files. Equal trees are stored once, under any number of names. Imports leave some space free on the

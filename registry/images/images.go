@@ -8,8 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
+	"runtime"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -28,6 +29,10 @@ const (
 	suffix  = ".tar.zst"
 	partial = ".import-" // prefix of unfinished files, which remain after a crash
 	prefix  = "sha256:"
+
+	manifestSuffix = ".json"
+	layerSuffix    = ".layer" // a tar file, compressed with gzip or zstd
+	staged         = ".pull-" // prefix of a directory with the layers of an incomplete OCI image
 )
 
 // Options contains the settings of a Store. Only Dir is required.
@@ -36,6 +41,10 @@ type Options struct {
 	Limits   archive.Limits
 	Reserve  int64 // bytes that an import leaves free on the disk; 0: DefaultReserve, 256 MiB
 	Parallel int   // imports at the same time; others wait; 0: DefaultParallel
+	// Architectures returns the architectures to import of an OCI image; nil: that of this program.
+	Architectures func() []string
+	// Patience is the time without data after which the download of a layer fails; 0: 2 min.
+	Patience time.Duration
 }
 
 // Store stores the archives of images. Its methods are safe for concurrent use.
@@ -43,8 +52,10 @@ type Store struct {
 	o     Options
 	slots chan struct{}
 
-	mu   sync.Mutex     // held while an archive is published or deleted
-	held map[string]int // number of unreleased Archives by digest, which Sweep does not delete
+	mu        sync.Mutex                       // held while an archive is published or deleted
+	held      map[string]int                   // number of unreleased Archives by digest, which Sweep does not delete
+	manifests map[string]*muster.ImageManifest // of all OCI images by digest; nil: damaged
+	staging   map[string]chan struct{}         // OCI images that are being added; closed at the end
 }
 
 // Open creates the directory if it is missing, and deletes unfinished files of a crash.
@@ -55,6 +66,12 @@ func Open(o Options) (*Store, error) {
 	if o.Parallel == 0 {
 		o.Parallel = DefaultParallel
 	}
+	if o.Patience == 0 {
+		o.Patience = 2 * time.Minute
+	}
+	if o.Architectures == nil {
+		o.Architectures = func() []string { return []string{runtime.GOARCH} }
+	}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, muster.Errorf(muster.Invalid, "cannot create the image directory: %w", err)
 	}
@@ -63,26 +80,43 @@ func Open(o Options) (*Store, error) {
 		return nil, fmt.Errorf("list incomplete images in %s: %w", o.Dir, err)
 	}
 	for _, path := range left {
-		if err := os.Remove(path); err != nil {
+		if err := os.RemoveAll(path); err != nil {
 			return nil, fmt.Errorf("remove an incomplete image: %w", err)
 		}
 	}
-	return &Store{o: o, slots: make(chan struct{}, o.Parallel), held: map[string]int{}}, nil
+	s := &Store{
+		o:         o,
+		slots:     make(chan struct{}, o.Parallel),
+		held:      map[string]int{},
+		manifests: map[string]*muster.ImageManifest{},
+		staging:   map[string]chan struct{}{},
+	}
+	return s, s.loadManifests()
 }
 
 // Archive is a stored archive. It is not deleted before Release.
 type Archive struct {
 	archive.Summary
-	Size    int64 // size of the stored file in bytes
-	release func()
+	Size int64 // size of the stored file in bytes
+	// Manifest describes an OCI image. Then only Digest of the other fields is set.
+	Manifest *muster.ImageManifest
+	release  func()
 }
 
 // Release permits Sweep to delete the archive unless it is in use. It must be called only once.
 func (a *Archive) Release() { a.release() }
 
-// Import stores an archive, which may be uncompressed or compressed with gzip or zstd. After reading, it calls whole,
-// which returns an error if the upload was incomplete; whole may be nil. INVALID or LIMIT: the archive is not
-// acceptable; UNAVAILABLE: the disk is full, or reading failed.
+// Image returns the image of the archive, without name and source.
+func (a *Archive) Image() muster.Image {
+	if a.Manifest != nil {
+		return a.Manifest.Image()
+	}
+	return muster.Image{Digest: a.Digest, Size: a.Size, UnpackedSize: a.Unpacked, Entries: a.Entries, Boot: a.Boot}
+}
+
+// Import stores an archive with a file tree, an OCI layout or the result of docker save. It may be compressed with gzip
+// or zstd. After reading, Import calls whole, which returns an error if the upload was incomplete; whole may be nil.
+// INVALID or LIMIT: the archive is not acceptable; UNAVAILABLE: the disk is full, or reading failed.
 func (s *Store) Import(ctx context.Context, from io.Reader, whole func() error) (*Archive, error) {
 	select {
 	case s.slots <- struct{}{}:
@@ -106,6 +140,9 @@ func (s *Store) Import(ctx context.Context, from io.Reader, whole func() error) 
 	if err == nil && whole != nil {
 		err = whole()
 	}
+	if err == nil && made.Layout {
+		return s.importLayout(ctx, f)
+	}
 	if err == nil {
 		err = f.Sync()
 	}
@@ -128,21 +165,25 @@ func (s *Store) Import(ctx context.Context, from io.Reader, whole func() error) 
 func (s *Store) publish(path string, a *Archive) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := os.Rename(path, s.path(a.Digest)); err != nil {
+	if err := os.Rename(path, s.file(a.Digest, suffix)); err != nil {
 		return err
 	}
 	if err := replace.SyncDir(s.o.Dir); err != nil {
 		return err
 	}
 	s.held[a.Digest]++
-	a.release = func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if s.held[a.Digest]--; s.held[a.Digest] == 0 {
-			delete(s.held, a.Digest)
+	a.release = func() { s.release(a.Digest) }
+	return nil
+}
+
+func (s *Store) release(digests ...string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, digest := range digests {
+		if s.held[digest]--; s.held[digest] == 0 {
+			delete(s.held, digest)
 		}
 	}
-	return nil
 }
 
 // failed converts an error of an import into one with the next step.
@@ -163,46 +204,23 @@ func (s *Store) failed(err error) error {
 	return muster.Errorf(muster.Unavailable, "the image was not imported: %w; try again", err)
 }
 
-// Open opens the archive with this digest. It returns NOT_FOUND when there is none.
+// Open opens the archive, manifest or layer with this digest. It returns NOT_FOUND when there is none.
 func (s *Store) Open(digest string) (*os.File, error) {
 	if err := muster.CheckDigest("digest", digest); err != nil {
 		return nil, err
 	}
-	f, err := os.Open(s.path(digest))
+	f, err := os.Open(s.file(digest, suffix))
+	for _, other := range []string{manifestSuffix, layerSuffix} {
+		if errors.Is(err, fs.ErrNotExist) {
+			f, err = os.Open(s.file(digest, other))
+		}
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, muster.Errorf(muster.NotFound,
-			"the server has no archive with the digest %s: it was removed; import the image again", digest)
+			"the server has no archive with the digest %s: it was removed; import or pull the image again", digest)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open the archive %s: %w", digest, err)
 	}
 	return f, nil
-}
-
-// Sweep deletes the archives that are neither in use nor held by an Archive, and returns their digests.
-func (s *Store) Sweep(needed func() map[string]bool) (removed []string, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	entries, err := os.ReadDir(s.o.Dir)
-	if err != nil {
-		return nil, fmt.Errorf("list the images: %w", err)
-	}
-	keep := needed() // called with the lock, so that a name given since is included or its Archive is still held
-	for _, entry := range entries {
-		hex, ok := strings.CutSuffix(entry.Name(), suffix)
-		digest := prefix + hex
-		if !ok || muster.CheckDigest("digest", digest) != nil || keep[digest] || s.held[digest] > 0 {
-			continue
-		}
-		if err := os.Remove(s.path(digest)); err != nil {
-			return removed, fmt.Errorf("remove the archive %s: %w", digest, err)
-		}
-		removed = append(removed, digest)
-	}
-	return removed, nil
-}
-
-// path returns the file name of a valid digest.
-func (s *Store) path(digest string) string {
-	return filepath.Join(s.o.Dir, strings.TrimPrefix(digest, prefix)+suffix)
 }

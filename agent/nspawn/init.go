@@ -1,0 +1,162 @@
+package nspawn
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/pid1"
+	"github.com/muster-cloud/muster/internal/pid1/program"
+	"github.com/muster-cloud/muster/internal/thread"
+)
+
+const (
+	// initSocket is the socket of muster-init in a machine's directory.
+	initSocket = "init.sock"
+	// initDir has the machine's own copy of muster-init and its policy, in the supervisor's mount namespace.
+	initDir = runtimeDir + "/muster.init"
+	// maxOpenFiles is the limit of open files in a machine, if the agent may have as many.
+	maxOpenFiles = 1 << 20
+)
+
+// initPlan describes a machine whose process 1 is muster-init.
+type initPlan struct {
+	Keep       muster.CapabilitySet `json:"keep"`
+	Env        muster.Map           `json:"env"` // of the image, for all processes
+	User       string               `json:"user"`
+	Dir        string               `json:"dir"`
+	StopSignal string               `json:"stopSignal"`
+}
+
+// initArguments returns the arguments of systemd-nspawn for a machine with muster-init.
+func initArguments() []string {
+	args := []string{"--console=pipe", "--bind-ro=" + initDir + ":" + pid1.Dir, "--system-call-filter=@memlock"}
+	var files unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &files) == nil { // databases need more than 1024
+		args = append(args, fmt.Sprintf("--rlimit=RLIMIT_NOFILE=%d", min(files.Max, maxOpenFiles)))
+	}
+	return args
+}
+
+// stageInit writes muster-init and its policy, and returns the socket for it to listen on.
+func (m machine) stageInit(r record) (*os.File, error) {
+	added, _ := muster.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
+	policy, err := binary.Append(binary.NativeEndian.AppendUint64(nil, uint64(r.Init.Keep)), binary.NativeEndian,
+		append(containerRules(added), filter()...))
+	err = errors.Join(err, os.Mkdir(initDir, 0o755),
+		os.WriteFile(filepath.Join(initDir, filepath.Base(pid1.Policy)), policy, 0o600),
+		os.WriteFile(filepath.Join(initDir, filepath.Base(pid1.Program)), []byte(program.Binary()), 0o700))
+	if err != nil {
+		return nil, fmt.Errorf("write muster-init: %w", err)
+	}
+	_ = os.Remove(m.path(initSocket)) // of an earlier start
+	return openSocket(m.path(initSocket), 0, func(fd int, at unix.Sockaddr) error {
+		return cmp.Or(unix.Bind(fd, at), unix.Listen(fd, 128))
+	})
+}
+
+// openSocket binds or connects a new socket. It goes through a descriptor of the directory, because the path may exceed
+// the limit of socket addresses.
+func openSocket(path string, flags int, open func(fd int, at unix.Sockaddr) error) (*os.File, error) {
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC|flags, 0)
+	if err != nil {
+		return nil, fmt.Errorf("create a socket: %w", err)
+	}
+	if err := open(fd, &unix.SockaddrUnix{Name: descriptorPath(int(dir.Fd())) + "/" + filepath.Base(path)}); err != nil {
+		return nil, errors.Join(&fs.PathError{Op: "open", Path: path, Err: err}, unix.Close(fd))
+	}
+	return os.NewFile(uintptr(fd), path), nil
+}
+
+// startEntrypoint completes a machine whose muster-init runs, and starts its command if it has one.
+func (s *supervisor) startEntrypoint() (err error) {
+	if s.entrypoint, err = dialInit(s.path(initSocket), s.record.StartTimeout); err != nil {
+		return err
+	}
+	leader := s.progress.Leader
+	if err := errors.Join(s.fillRun(), allowUsers(leader)); err != nil {
+		fmt.Fprintln(os.Stderr, "the instance lacks a default of containers:", err)
+	}
+	if len(s.record.Command) == 0 {
+		err, s.entrypoint = s.entrypoint.conn.Close(), nil
+		return err
+	}
+	plan := s.record.Init
+	o := s.inMachine(s.record, order{Command: s.record.Command, Env: s.record.Spec.Env, User: cmp.Or(plan.User, "0")})
+	o.Kind, o.StopSignal = pid1.Entrypoint, plan.StopSignal
+	join := func(pid int) error {
+		s.progress.Payload, err = identify(pid)
+		s.payload, _ = s.progress.Payload.open() // the status also comes from muster-init
+		return err
+	}
+	return s.entrypoint.start(o, leader, join, func() (*exec.Cmd, error) { return &exec.Cmd{}, nil })
+}
+
+// inMachine completes an order with the defaults of the machine's image.
+func (m machine) inMachine(r record, o order) order {
+	if r.Init == nil {
+		return o
+	}
+	env := map[string]string{"HOSTNAME": hostname(r.Spec)}
+	maps.Copy(env, r.Init.Env)
+	maps.Copy(env, o.Env)
+	if path := r.Init.Env["PATH"]; path != "" {
+		env["PATH"] = withImagePath(env["PATH"], path)
+	}
+	o.Env, o.Dir, o.Socket = env, cmp.Or(o.Dir, r.Init.Dir), m.path(initSocket)
+	return o
+}
+
+// fillRun copies /run of the image into the file system that systemd-nspawn has mounted over it. Images rely on their
+// directories there, such as /run/postgresql. Nothing of the image runs yet.
+func (s *supervisor) fillRun() error {
+	from, err := rootfs(s.path("root")).dir("/run")
+	if from == nil {
+		return err
+	}
+	defer from.Close()
+	to, err := rootfs(fmt.Sprintf("/proc/%d/root", s.progress.Leader.PID)).dir("/run")
+	if to == nil {
+		return err
+	}
+	defer to.Close()
+	names, err := namesIn(from, ".", -1)
+	c := treeCopy{from: from, to: to, below: ".", linked: map[uint64]string{}}
+	for _, name := range names {
+		if _, missing := to.Lstat(name); missing != nil {
+			err = errors.Join(err, c.copy(context.Background(), name))
+		}
+	}
+	return err
+}
+
+// allowUsers lets every user of a machine listen on ports below 1024 and ping, as in Docker.
+func allowUsers(leader process) error {
+	pidfd, err := leader.open()
+	if pidfd < 0 {
+		return cmp.Or(err, errMachineEnded)
+	}
+	defer unix.Close(pidfd)
+	return thread.Run(func() error {
+		if err := unix.Setns(pidfd, unix.CLONE_NEWNET); err != nil {
+			return fmt.Errorf("enter its network: %w", err)
+		}
+		return errors.Join(os.WriteFile("/proc/sys/net/ipv4/ip_unprivileged_port_start", []byte("0"), 0),
+			os.WriteFile("/proc/sys/net/ipv4/ping_group_range", []byte("0 2147483647"), 0))
+	})
+}

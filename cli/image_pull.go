@@ -1,0 +1,126 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
+)
+
+const imagePullLong = `Pull an image from its registry to the server, for the architectures of the nodes. Nodes
+get it from the server, so that restarts never depend on the registry.
+
+A launch pulls an image that the server lacks by itself. Use this command to update an
+image whose tag has moved: new instances get the new version, and existing ones keep
+theirs. The pull continues if this command is interrupted, and resumes after a failure.`
+
+const imagePullExamples = `  muster image pull nginx
+  muster image pull registry.example/acme/web:1.4 --as web`
+
+func (a *app) imagePullCommand() *cobra.Command {
+	var name string
+	c := &cobra.Command{
+		Use:     "pull REFERENCE",
+		Short:   "Pull an image from its registry to the server",
+		Long:    imagePullLong,
+		Example: imagePullExamples,
+		Args:    exactly(1, "the reference of an image, such as nginx:1.27"),
+		RunE: func(c *cobra.Command, args []string) error {
+			in := muster.PullImageInput{Reference: args[0], Name: name}
+			if err := in.Validate(); err != nil {
+				return err
+			}
+			api, err := a.connect()
+			if err != nil {
+				return err
+			}
+			image, err := a.pull(c.Context(), api, in)
+			if err != nil {
+				return err
+			}
+			return a.write(image, func(w io.Writer) { printImages(w, []*client.Image{image}) })
+		},
+	}
+	c.Flags().StringVar(&name, "as", "", "`NAME` of the image on the server; if unset, the reference")
+	return c
+}
+
+const (
+	pullLook = 500 * time.Millisecond // between two reports of progress
+	// serverPatience is the time for which a pull that has begun waits for a server that went away.
+	serverPatience = 2 * time.Minute
+)
+
+// pull has the server pull an image, and shows the progress.
+func (a *app) pull(ctx context.Context, api *client.Client, in muster.PullImageInput) (*client.Image, error) {
+	shown := startProgress(ctx, a.std.Err, "pulling "+in.Reference)
+	defer shown.stop()
+	in.Wait = new(pullLook)
+	for answered := time.Now(); ; {
+		p, err := api.PullImage(ctx, in)
+		away := muster.CodeOf(err) == muster.Unavailable && detail(err, "registry") == ""
+		switch {
+		case ctx.Err() != nil:
+			a.say("interrupted; the server continues to pull %s", in.Reference)
+			return nil, exitStatus(exitInterrupted)
+		case away && in.ID != "" && time.Since(answered) < serverPatience:
+			shown.show("waiting for the server, to resume the pull")
+			select {
+			case <-ctx.Done():
+			case <-time.After(pullLook):
+			}
+		case err != nil:
+			return nil, err
+		case p.Image != nil:
+			return p.Image, nil
+		default:
+			in.ID, answered = p.ID, time.Now()
+			shown.show(pullText(in.Reference, p, shown.live))
+		}
+	}
+}
+
+// pullText describes a pull. Without a terminal each new text is a line, so it counts in tenths.
+func pullText(reference string, p *client.ImagePull, live bool) string {
+	text := "pulling " + reference
+	switch {
+	case p.Problem != "":
+		return text + ": retrying: " + p.Problem
+	case p.Total == 0:
+		return text
+	case p.Bytes >= p.Total:
+		return text + ": verifying " + size(p.Total)
+	case live:
+		return fmt.Sprintf("%s: %s of %s", text, size(p.Bytes), size(p.Total))
+	}
+	return fmt.Sprintf("%s: %d %% of %s", text, p.Bytes*10/p.Total*10, size(p.Total))
+}
+
+// detail returns a text among the details of an error, or "".
+func detail(err error, key string) string {
+	if known, ok := errors.AsType[*muster.Error](err); ok {
+		text, _ := known.Details[key].(string)
+		return text
+	}
+	return ""
+}
+
+// withImage makes a call that launches an instance. If the server is still pulling the image, it shows that pull to its
+// end and calls again.
+func withImage[T any](ctx context.Context, a *app, api *client.Client, image string, call func() (T, error)) (T, error) {
+	result, err := call()
+	id := detail(err, "pulling")
+	if id == "" {
+		return result, err
+	}
+	if _, err := a.pull(ctx, api, muster.PullImageInput{Reference: image, ID: id}); err != nil {
+		return result, err
+	}
+	return call()
+}

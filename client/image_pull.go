@@ -1,0 +1,94 @@
+package client
+
+import (
+	"context"
+	"errors"
+
+	"github.com/Khan/genqlient/graphql"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client/operations"
+)
+
+// Response types for OCI images and their registries.
+type (
+	ImagePull     = operations.ImagePull
+	RegistryLogin = operations.RegistryLogin
+)
+
+// PullImage starts a pull or continues to wait for it, and returns its progress. Repeat the call with the ID of the
+// result until that has an Image. It makes one attempt.
+func (c *Client) PullImage(ctx context.Context, in muster.PullImageInput) (*ImagePull, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*ImagePull, error) {
+		answer, err := operations.PullImage(ctx, api, in.Reference, in.Name, in.ID, in.Wait)
+		if err != nil || answer.PullImage == nil {
+			return nil, err
+		}
+		return answer.PullImage.Pull, nil
+	})
+}
+
+// ImageTag returns the present state of the tag from which an image was pulled. NOT_FOUND: it was not pulled by a tag.
+func (c *Client) ImageTag(ctx context.Context, name string) (*muster.ImageTag, error) {
+	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*muster.ImageTag, error) {
+		answer, err := operations.ReadImageTag(ctx, api, name)
+		if err != nil {
+			return nil, err
+		}
+		if answer.ImageTag == nil {
+			return nil, missing("the server has no image %q that was pulled by a tag", name)
+		}
+		return answer.ImageTag, nil
+	})
+}
+
+// StoredLayers returns those of the digests whose layers the server has.
+func (c *Client) StoredLayers(ctx context.Context, digests []string) ([]string, error) {
+	answer, err := repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.StoredLayersResponse, error) {
+		return operations.StoredLayers(ctx, api, digests)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return answer.StoredLayers, nil
+}
+
+// RegistryLogins returns the OCI registries for which the server has settings, sorted by host.
+func (c *Client) RegistryLogins(ctx context.Context) ([]RegistryLogin, error) {
+	type response = operations.ListRegistryLoginsResponse
+	answer, err := repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*response, error) {
+		return operations.ListRegistryLogins(ctx, api)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return answer.RegistryLogins, nil
+}
+
+// LoginRegistry stores the settings of an OCI registry on the server, if the registry accepts them.
+func (c *Client) LoginRegistry(ctx context.Context, login muster.RegistryLogin) (*RegistryLogin, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*RegistryLogin, error) {
+		answer, err := operations.LoginRegistry(ctx, api, login)
+		if err != nil || answer.LoginRegistry == nil {
+			return nil, err
+		}
+		return answer.LoginRegistry.Login, nil
+	})
+}
+
+// LogoutRegistry deletes the settings of an OCI registry. NOT_FOUND: there are none.
+func (c *Client) LogoutRegistry(ctx context.Context, host string) (*RegistryLogin, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*RegistryLogin, error) {
+		answer, err := operations.LogoutRegistry(ctx, api, host)
+		if err != nil || answer.LogoutRegistry == nil {
+			return nil, err
+		}
+		return answer.LogoutRegistry.Login, nil
+	})
+}
+
+// isOfPull reports whether an error concerns a pull that continues or has failed, and not the server.
+func isOfPull(err error) bool {
+	known, ok := errors.AsType[*muster.Error](err)
+	return ok && (known.Details["pulling"] != nil || known.Details["registry"] != nil)
+}

@@ -1,0 +1,166 @@
+package oci
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster"
+)
+
+// Limits of a configuration. It is stored with each instance, and its names are in the change log.
+const (
+	maxEnvBytes = 128 << 10
+	maxPorts    = 64
+)
+
+// configFile is the configuration of an image, with Docker's extension Healthcheck.
+type configFile struct {
+	platform
+	RootFS struct {
+		DiffIDs []string `json:"diff_ids"`
+	} `json:"rootfs"`
+	Config struct {
+		Entrypoint, Cmd, Env         []string
+		User, WorkingDir, StopSignal string
+		ExposedPorts, Volumes        map[string]struct{}
+		Labels                       map[string]string
+		Healthcheck                  *healthcheck
+	} `json:"config"`
+}
+
+type healthcheck struct {
+	Test                           []string
+	Interval, Timeout, StartPeriod time.Duration
+	Retries                        int
+}
+
+func (f *configFile) convert() (muster.ImagePlatform, error) {
+	c := &f.Config
+	p := muster.ImagePlatform{Architecture: f.Architecture, Env: muster.Map{}, Layers: []muster.ImageLayer{}}
+	for _, digest := range f.RootFS.DiffIDs {
+		if err := muster.CheckDigest("diff_ids", digest); err != nil {
+			return p, err
+		}
+		p.Layers = append(p.Layers, muster.ImageLayer{Digest: digest})
+	}
+	if all := strings.Join(c.Env, " "); len(all) > maxEnvBytes || strings.ContainsRune(all, 0) {
+		return p, fmt.Errorf("its environment has a NUL byte or more than %d bytes", maxEnvBytes)
+	}
+	for _, variable := range c.Env {
+		if name, value, ok := strings.Cut(variable, "="); ok && name != "" {
+			p.Env[name] = value
+		}
+	}
+	p.Config = muster.ImageConfig{
+		Entrypoint: words(c.Entrypoint),
+		Command:    words(c.Cmd),
+		EnvNames:   append([]string{}, muster.EnvNamesOf(p.Env)...),
+		User:       c.User,
+		StopSignal: c.StopSignal,
+		Ports:      ports(c.ExposedPorts, p.Env["PORT"]),
+		Volumes:    volumes(c.Volumes),
+		Labels:     labels(c.Labels),
+		Check:      c.Healthcheck.check(),
+	}
+	if c.WorkingDir != "" {
+		p.Config.Dir = path.Clean("/" + c.WorkingDir)
+	}
+	return p, validate(&p.Config)
+}
+
+// validate refuses a configuration that no service could have.
+func validate(c *muster.ImageConfig) error {
+	if len(c.Volumes) > muster.MaxVolumeMounts {
+		return errors.New("it has more than 16 volumes")
+	}
+	in := muster.DeployServiceInput{Name: "image", Type: new(muster.Nano)}
+	if len(c.Run(nil, nil)) == 0 {
+		in.Command = []string{"any"}
+	}
+	_, err := in.WithImage(&muster.Image{OCI: &muster.OCIImage{Config: *c}})
+	return err
+}
+
+// words returns a command. Builders write [""] for one that was reset.
+func words(command []string) []string {
+	if len(command) == 0 || len(command) == 1 && command[0] == "" {
+		return []string{}
+	}
+	return command
+}
+
+// ports returns the exposed ports: that of the variable PORT first, then TCP before UDP, then the lowest.
+func ports(exposed map[string]struct{}, preferred string) []muster.ImagePort {
+	all := []muster.ImagePort{}
+	for text := range exposed {
+		number, protocol, _ := strings.Cut(strings.ToUpper(text), "/")
+		number, _, _ = strings.Cut(number, "-") // a range
+		n, err := strconv.ParseUint(number, 10, 16)
+		p := muster.ImagePort{Port: int(n), Protocol: cmp.Or(muster.PortProtocol(protocol), muster.TCP)}
+		if err == nil && n > 0 && (p.Protocol == muster.TCP || p.Protocol == muster.UDP) {
+			all = append(all, p)
+		}
+	}
+	rank := func(p muster.ImagePort) int {
+		if strconv.Itoa(p.Port) == preferred {
+			return 0
+		}
+		return 1
+	}
+	slices.SortFunc(all, func(a, b muster.ImagePort) int {
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Protocol, b.Protocol), a.Port-b.Port)
+	})
+	all = slices.Compact(all)
+	return all[:min(len(all), maxPorts)]
+}
+
+func volumes(declared map[string]struct{}) []string {
+	all := []string{}
+	for dir := range declared {
+		if dir = path.Clean("/" + dir); muster.CheckPath("volume", dir) == nil {
+			all = append(all, dir)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// labels returns the labels that an instance can have.
+func labels(all map[string]string) muster.Map {
+	valid := muster.Map{}
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		if len(valid) < muster.MaxMapEntries && muster.CheckMap("labels", muster.Map{key: all[key]}) == nil {
+			valid[key] = all[key]
+		}
+	}
+	return valid
+}
+
+// check returns the health check with Docker's defaults and within muster's limits, or nil.
+func (h *healthcheck) check() *muster.Check {
+	if h == nil || len(h.Test) < 2 {
+		return nil
+	}
+	const usual = 30 * time.Second
+	c := muster.Check{Name: "image", Kind: muster.HealthCheck}
+	switch h.Test[0] {
+	case "CMD":
+		c.Command = h.Test[1:]
+	case "CMD-SHELL":
+		c.Command = []string{"/bin/sh", "-c", strings.Join(h.Test[1:], " ")}
+	default:
+		return nil
+	}
+	c.Interval = min(max(cmp.Or(h.Interval, usual), muster.MinCheckInterval), muster.MaxCheckInterval)
+	c.Timeout = min(cmp.Or(max(h.Timeout, 0), usual), c.Interval)
+	c.FailAfter = min(cmp.Or(max(h.Retries, 0), 3), muster.MaxCheckThreshold)
+	c.StartPeriod = min(max(h.StartPeriod, 0), muster.MaxCheckInterval)
+	return new(c.WithDefaults())
+}

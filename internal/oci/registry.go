@@ -1,0 +1,211 @@
+package oci
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/google/go-containerregistry/pkg/authn"
+	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/imageref"
+)
+
+// answerTime limits connecting to a registry, and waiting for its answer.
+const answerTime = 30 * time.Second
+
+const manifestTypes = "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, " +
+	"application/vnd.docker.distribution.manifest.list.v2+json, application/vnd.docker.distribution.manifest.v2+json"
+
+// Repository is a connection to a repository of a registry. Its methods are safe for concurrent use.
+type Repository struct {
+	ref    imageref.Ref
+	login  muster.RegistryLogin
+	base   string // URL of the registry
+	client *http.Client
+	conns  *http.Transport
+}
+
+// Open authenticates at the registry of a reference, which has to name one. The zero login is anonymous. Plain HTTP is
+// used only for loopback addresses and with login.PlainHTTP.
+func Open(ctx context.Context, ref imageref.Ref, login muster.RegistryLogin) (*Repository, error) {
+	r := &Repository{ref: ref, login: login}
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool()
+	}
+	if login.CA != "" && !roots.AppendCertsFromPEM([]byte(strings.TrimPrefix(login.CA, "\ufeff"))) {
+		return nil, muster.InvalidField("ca", "it has no certificate in PEM form, which begins with BEGIN CERTIFICATE")
+	}
+	r.conns = &http.Transport{
+		Proxy:                 http.ProxyFromEnvironment,
+		DialContext:           (&net.Dialer{Timeout: answerTime}).DialContext,
+		TLSClientConfig:       &tls.Config{RootCAs: roots},
+		TLSHandshakeTimeout:   answerTime,
+		ResponseHeaderTimeout: answerTime,
+		DisableCompression:    true,
+		MaxIdleConnsPerHost:   8,
+	}
+	if err := r.authenticate(ctx); err != nil {
+		r.Close()
+		return nil, r.explain(ctx, err)
+	}
+	return r, nil
+}
+
+func (r *Repository) authenticate(ctx context.Context) error {
+	var options []name.Option
+	if r.login.PlainHTTP || isLoopback(r.ref.Registry) {
+		options = append(options, name.Insecure)
+	}
+	registry, err := name.NewRegistry(r.ref.Registry, options...)
+	if err != nil {
+		return muster.InvalidField("reference", "%v", err)
+	}
+	who := authn.Anonymous
+	if l := r.login; l.Username != "" || l.IdentityToken != "" {
+		who = authn.FromConfig(authn.AuthConfig{Username: l.Username, Password: l.Password, IdentityToken: l.IdentityToken})
+	}
+	var scopes []string
+	if r.ref.Repository != "" {
+		scopes = []string{"repository:" + r.ref.Path() + ":pull"}
+	}
+	authenticated, err := transport.NewWithContext(ctx, registry, who, &guard{r.conns, r.login.PlainHTTP}, scopes)
+	r.client, r.base = &http.Client{Transport: authenticated}, "https://"+registry.RegistryStr()+"/v2/"
+	return err
+}
+
+// Close closes the idle connections.
+func (r *Repository) Close() { r.conns.CloseIdleConnections() }
+
+// guard refuses plain HTTP, which go-containerregistry would also try for private addresses, and which a redirect or
+// the address of a token server could lead to.
+type guard struct {
+	next      http.RoundTripper
+	plainHTTP bool
+}
+
+func (g *guard) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.URL.Scheme != "https" && !g.plainHTTP && !isLoopback(request.URL.Host) {
+		return nil, errPlainHTTP
+	}
+	request = request.Clone(request.Context())
+	request.Header.Set("User-Agent", "muster")
+	return g.next.RoundTrip(request)
+}
+
+func isLoopback(host string) bool {
+	if bare, _, err := net.SplitHostPort(host); err == nil {
+		host = bare
+	}
+	addr, err := netip.ParseAddr(strings.Trim(host, "[]"))
+	return host == "localhost" || err == nil && addr.IsLoopback()
+}
+
+// Verify checks that a registry answers and accepts a login.
+func Verify(ctx context.Context, login muster.RegistryLogin) error {
+	r, err := Open(ctx, imageref.Ref{Registry: login.Host}, login)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	if login.Username == "" && login.IdentityToken == "" {
+		return nil
+	}
+	response, err := r.request(ctx, http.MethodGet, "", 0)
+	if err != nil {
+		return err
+	}
+	return response.Body.Close()
+}
+
+// request returns a response with the status 200 or 206.
+func (r *Repository) request(ctx context.Context, method, path string, offset int64) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, r.base+path, nil)
+	if err != nil {
+		return nil, muster.InvalidField("reference", "%v", err)
+	}
+	if strings.Contains(path, "/manifests/") {
+		request.Header.Set("Accept", manifestTypes)
+	}
+	if offset > 0 {
+		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", offset))
+	}
+	response, err := r.client.Do(request)
+	if err != nil {
+		return nil, r.explain(ctx, err)
+	}
+	if err := transport.CheckError(response, http.StatusOK, http.StatusPartialContent); err != nil {
+		_ = response.Body.Close()
+		return nil, r.explain(ctx, err)
+	}
+	return response, nil
+}
+
+func (r *Repository) document(ctx context.Context, kind, id string) ([]byte, error) {
+	limited, cancel := context.WithTimeout(ctx, 2*answerTime)
+	defer cancel()
+	response, err := r.request(limited, http.MethodGet, r.ref.Path()+"/"+kind+"/"+id, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	data, err := readDocument(response.Body)
+	return data, r.explain(ctx, err)
+}
+
+// Digest returns the digest that the tag has now. Docker Hub does not count that as a pull.
+func (r *Repository) Digest(ctx context.Context) (string, error) {
+	response, err := r.request(ctx, http.MethodHead, r.ref.Path()+"/manifests/"+r.ref.Tag, 0)
+	if err != nil {
+		return "", err
+	}
+	_ = response.Body.Close()
+	if digest := response.Header.Get("Docker-Content-Digest"); muster.CheckDigest("digest", digest) == nil {
+		return digest, nil
+	}
+	data, err := r.document(ctx, "manifests", r.ref.Tag)
+	return digestOf(data), err
+}
+
+// Image returns the image of the reference, for those of the architectures that it has. It is valid until Close.
+func (r *Repository) Image(ctx context.Context, architectures []string) (*Image, error) {
+	root, err := r.document(ctx, "manifests", cmp.Or(r.ref.Digest, r.ref.Tag))
+	if muster.CodeOf(err) == muster.NotFound {
+		return nil, r.unknown(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	resolve := &resolver{name: r.ref.String(), read: r.document, architectures: architectures}
+	if r.ref.Digest != "" && digestOf(root) != r.ref.Digest {
+		return nil, resolve.invalid("is damaged: the registry sent a manifest with the digest %s", digestOf(root))
+	}
+	img, err := resolve.resolve(ctx, root)
+	if err != nil {
+		return nil, err
+	}
+	img.Open = r.openBlob
+	return img, nil
+}
+
+func (r *Repository) openBlob(ctx context.Context, b Blob, offset int64) (io.ReadCloser, int64, error) {
+	response, err := r.request(ctx, http.MethodGet, r.ref.Path()+"/blobs/"+b.Digest, offset)
+	if err != nil {
+		return nil, 0, err
+	}
+	if response.StatusCode != http.StatusPartialContent {
+		offset = 0
+	}
+	return response.Body, offset, nil
+}

@@ -1,0 +1,191 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/imageref"
+)
+
+// launchWait is the time for which a launch waits for the pull of its image.
+const launchWait = 3 * time.Second
+
+// findImage returns the server's image that a name or reference means in a launch, or nil. A name that the server or a
+// node has wins over a reference.
+func (r *Registry) findImage(v View, name string) *muster.Image {
+	if i := v.Image(name); i != nil {
+		return i
+	}
+	if name == muster.DefaultImage || isLocalImage(v, name) {
+		return nil
+	}
+	return r.referenced(v, name)
+}
+
+// referenced returns the image that was pulled from a reference, or nil.
+func (r *Registry) referenced(v View, reference string) *muster.Image {
+	ref, err := imageref.Parse(reference)
+	if err != nil {
+		return nil
+	}
+	if i := v.Image(imageName(ref, r.opts.DefaultRegistry)); i != nil || ref.Digest == "" {
+		return i
+	}
+	for i := range v.Images() {
+		if i.Digest == ref.Digest && i.OCI != nil {
+			return i
+		}
+	}
+	return nil
+}
+
+func isLocalImage(v View, name string) bool {
+	for n := range v.LiveNodes() {
+		if n.HasImage(name, "") {
+			return true
+		}
+	}
+	return false
+}
+
+// provideImage pulls the image of a launch if the cluster lacks it. While the pull continues, the error has its id as
+// the detail "pulling".
+func (r *Registry) provideImage(ctx context.Context, in *muster.LaunchInstanceInput) error {
+	v, plain := r.View(), muster.CheckName("image", in.Image) == nil
+	if in.Image == muster.DefaultImage || r.findImage(v, in.Image) != nil || isLocalImage(v, in.Image) {
+		return nil
+	}
+	// With Queue or without nodes, a plain name waits for an import or for a node that has it.
+	_, bad := imageref.Parse(in.Image)
+	if plain && (bad != nil || in.Queue || count(v.LiveNodes()) == 0 || r.opts.DefaultRegistry == "") {
+		return nil
+	}
+	pulled, _, err := r.pullImage(ctx, muster.PullImageInput{Reference: in.Image, Wait: new(launchWait)}, true)
+	if known, ok := errors.AsType[*muster.Error](err); ok && plain {
+		return muster.InvalidField("image", "%s; it cannot be pulled either: %s", noImage(v, in.Image), known.Message)
+	}
+	if err != nil || pulled.Image != nil {
+		return err
+	}
+	return &muster.Error{
+		Code: muster.Unavailable,
+		Message: fmt.Sprintf("the server is pulling %s (%d of %d MiB): repeat the request, or follow it with pullImage",
+			pulled.Reference, pulled.Bytes>>20, pulled.Total>>20),
+		Details: map[string]any{"pulling": pulled.ID},
+	}
+}
+
+// checkImage refuses an image that neither the server nor a node has. With Queue it accepts any name, because the image
+// may be imported while the instance waits.
+func checkImage(v View, in *muster.LaunchInstanceInput) error {
+	if in.Queue || isLocalImage(v, in.Image) || count(v.LiveNodes()) == 0 { // NO_CAPACITY explains the last better
+		return nil
+	}
+	return muster.InvalidField("image", "%s; use one of these, or import it", noImage(v, in.Image))
+}
+
+// noImage says that the cluster lacks an image, and which ones it has.
+func noImage(v View, name string) string {
+	var names []string
+	for n := range v.LiveNodes() {
+		for _, ref := range n.Images {
+			if !strings.Contains(ref, "@") { // a reference with a digest is a copy of a server's image
+				names = append(names, ref)
+			}
+		}
+	}
+	for image := range v.Images() {
+		names = append(names, image.Name)
+	}
+	slices.Sort(names)
+	have := "none"
+	if names = slices.Compact(names); len(names) > 0 {
+		have = strings.Join(names[:min(len(names), 20)], ", ")
+	}
+	return fmt.Sprintf("neither a node nor the server has the image %q (available: %s)", name, have)
+}
+
+// applyImage gives a new instance what its image determines. An OCI image is pinned at once, because the settings of
+// the instance and of its service follow from it.
+func (r *Registry) applyImage(v View, i *muster.Instance, in *muster.LaunchInstanceInput) error {
+	image := r.findImage(v, in.Image)
+	if image == nil || image.OCI == nil {
+		if len(in.Entrypoint) > 0 {
+			return muster.InvalidField("entrypoint",
+				"it replaces the entrypoint of an OCI image, and %s is none; give the whole command instead", in.Image)
+		}
+		if image == nil {
+			return checkImage(v, in)
+		}
+		return nil
+	}
+	config := &image.OCI.Config
+	i.BaseImage, i.ImageDigest, i.ImageArchitectures = image.Name, image.Digest, image.OCI.Architectures
+	i.Labels = config.WithLabels(i.Labels)
+	for _, path := range config.Unmounted(in.Volumes) {
+		name, err := imageVolume(v, i, path)
+		if err != nil {
+			return err
+		}
+		i.Volumes = append(i.Volumes, muster.VolumeMount{Name: name, Path: path})
+	}
+	return muster.CheckVolumeMounts("volumes", i.Volumes)
+}
+
+// imageVolume returns the volume for a VOLUME of an instance's image. An instance gets the volume of its predecessor of
+// the same name, but never that of an instance that still exists.
+func imageVolume(v View, i *muster.Instance, path string) (string, error) {
+	users := map[string]*muster.Instance{}
+	for other := range v.Instances() {
+		for _, m := range other.Volumes {
+			if other.Status != muster.Terminated {
+				users[m.Name] = other
+			}
+		}
+	}
+	for copies := 1; ; copies++ {
+		name := muster.ImageVolume(i.Name, path, copies)
+		switch user := users[name]; {
+		case user == nil:
+			return name, nil
+		case user.Status == muster.Terminating || endsWith(v, user.ID):
+			return "", muster.Errorf(muster.Conflict, "the volume %s still belongs to instance %s, which is being "+
+				"removed: try again when it is TERMINATED, to continue with its data", name, user.ID)
+		}
+	}
+}
+
+// pinned returns the digest and the architectures of the image that an instance gets when it is placed. The digest is
+// empty for an image of a node.
+func pinned(v View, i *muster.Instance) (digest string, architectures []string) {
+	image := v.Image(i.BaseImage)
+	switch {
+	case i.ImageArchitectures != nil && (image == nil || image.Digest != i.ImageDigest):
+		return i.ImageDigest, i.ImageArchitectures
+	case image == nil:
+		return "", nil
+	case image.OCI == nil:
+		return image.Digest, nil
+	}
+	return image.Digest, image.OCI.Architectures
+}
+
+// unfitFor returns the reason against a node that cannot run an image with these architectures, or "".
+func unfitFor(n *muster.Node, architectures []string) string {
+	if architectures == nil {
+		return ""
+	}
+	if reason := lacking(n, []string{muster.FeatureOCIImages}); reason != "" {
+		return reason
+	}
+	if !slices.Contains(architectures, n.Architecture()) {
+		return fmt.Sprintf("it is %s, and the server has the image for %s: pull or import the image again",
+			n.Architecture(), strings.Join(architectures, " and "))
+	}
+	return ""
+}

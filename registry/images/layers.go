@@ -1,0 +1,238 @@
+package images
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/oci"
+	"github.com/muster-cloud/muster/internal/replace"
+)
+
+// parallelLayers is the number of layers of an image that are fetched at the same time.
+const parallelLayers = 3
+
+// Progress is told how many bytes of the missing layers have arrived, and the error after which a download is retried.
+// Calls do not overlap.
+type Progress func(bytes, total int64, problem error)
+
+// adding is an OCI image on its way into the store. Its layers are staged in a directory until all are verified.
+type adding struct {
+	*Store
+	image    *oci.Image
+	dir      string
+	progress Progress
+	packed   int64    // bytes of the largest platform
+	holds    []string // digests to release
+
+	state   sync.Mutex
+	layers  map[string]muster.ImageLayer // verified, in the store or staged
+	arrived map[string]int64
+	total   int64
+}
+
+// Add stores an OCI image, and fetches the layers that the store lacks. After UNAVAILABLE or the end of ctx, the next
+// call for that image resumes; other errors leave no files. progress may be nil.
+func (s *Store) Add(ctx context.Context, img *oci.Image, progress Progress) (_ *Archive, err error) {
+	leave, err := s.stage(ctx, img.Digest)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	a := &adding{
+		Store:    s,
+		image:    img,
+		dir:      filepath.Join(s.o.Dir, staged+hexOf(img.Digest)),
+		progress: progress,
+		layers:   map[string]muster.ImageLayer{},
+		arrived:  map[string]int64{},
+	}
+	defer func() {
+		a.release(a.holds...)
+		if _, resumes := errors.AsType[*interrupted](err); !resumes && (err == nil || ctx.Err() == nil) {
+			_ = os.RemoveAll(a.dir) // Sweep retries
+		}
+		if err != nil && ctx.Err() == nil {
+			err = s.failed(err)
+		}
+	}()
+	if err := a.fetchAll(ctx); err != nil {
+		return nil, err
+	}
+	return a.commit()
+}
+
+// stage waits until no other call adds the image of a digest.
+func (s *Store) stage(ctx context.Context, digest string) (leave func(), err error) {
+	for {
+		s.mu.Lock()
+		done, busy := s.staging[digest]
+		if !busy {
+			done = make(chan struct{})
+			s.staging[digest] = done
+			s.mu.Unlock()
+			return func() {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				delete(s.staging, digest)
+				close(done)
+			}, nil
+		}
+		s.mu.Unlock()
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func (a *adding) fetchAll(ctx context.Context) error {
+	missing, err := a.missing()
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(a.dir, 0o700); err != nil {
+		return err
+	}
+	group, failed := errgroup.WithContext(ctx)
+	group.SetLimit(parallelLayers)
+	for digest, blob := range missing {
+		group.Go(func() error {
+			layer, err := a.fetch(failed, digest, blob)
+			if err != nil {
+				return err
+			}
+			a.state.Lock()
+			defer a.state.Unlock()
+			a.layers[digest] = layer
+			return a.checkLimits()
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return a.checkLimits()
+}
+
+// missing returns the blobs to fetch by the digests of their layers, and holds the other layers.
+func (a *adding) missing() (map[string]oci.Blob, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	stored, missing := a.storedLocked(), map[string]oci.Blob{}
+	for _, p := range a.image.Platforms {
+		var size int64
+		for n, l := range p.Layers {
+			size += p.Blobs[n].Size
+			if err := a.o.Limits.CheckSum(max(size, p.Blobs[n].Size), 0, 0); err != nil {
+				return nil, err
+			}
+			if have, ok := stored[l.Digest]; ok && a.intact(have) {
+				a.layers[l.Digest], a.holds = have, append(a.holds, l.Digest)
+				a.held[l.Digest]++
+			} else if _, twice := missing[l.Digest]; !twice {
+				missing[l.Digest] = p.Blobs[n]
+				a.total += p.Blobs[n].Size
+			}
+		}
+		a.packed = max(a.packed, size)
+	}
+	return missing, nil
+}
+
+// checkLimits applies the limits to the sum of each platform's verified layers. The others count with the size of
+// their blobs.
+func (a *adding) checkLimits() error {
+	for _, p := range a.image.Platforms {
+		var sum muster.ImageLayer
+		for n, l := range p.Layers {
+			known, ok := a.layers[l.Digest]
+			if !ok {
+				known.Size = p.Blobs[n].Size
+			}
+			sum.Size, sum.Unpacked, sum.Entries = sum.Size+known.Size, sum.Unpacked+known.Unpacked, sum.Entries+known.Entries
+		}
+		if err := a.o.Limits.CheckSum(sum.Size, sum.Unpacked, sum.Entries); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// report records how much of a layer has arrived.
+func (a *adding) report(digest string, bytes int64, problem error) {
+	if a.progress == nil {
+		return
+	}
+	a.state.Lock()
+	defer a.state.Unlock()
+	a.arrived[digest] = bytes
+	var sum int64
+	for _, n := range a.arrived {
+		sum += n
+	}
+	a.progress(sum, a.total, problem)
+}
+
+// manifest returns the manifest of the image, with the other platforms that the store has of it.
+func (a *adding) manifest(before *muster.ImageManifest) *muster.ImageManifest {
+	m := &muster.ImageManifest{Digest: a.image.Digest}
+	for _, fetched := range a.image.Platforms {
+		p, systemd := fetched.ImagePlatform, false
+		p.Layers = slices.Clone(p.Layers)
+		for n, l := range p.Layers {
+			p.Layers[n], systemd = a.layers[l.Digest], systemd || a.layers[l.Digest].Systemd
+		}
+		p.Boot = systemd && muster.IsSystemd(p.Config.Run(nil, nil))
+		m.Platforms = append(m.Platforms, p)
+	}
+	if before != nil {
+		for _, p := range before.Platforms {
+			if m.Platform(p.Architecture) == nil {
+				m.Platforms = append(m.Platforms, p)
+			}
+		}
+	}
+	return m
+}
+
+// commit moves the staged layers into the store, and then writes the manifest.
+func (a *adding) commit() (*Archive, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	stored := a.storedLocked()
+	for digest := range a.layers {
+		if have, ok := stored[digest]; ok && a.intact(have) { // nodes may be downloading that file
+			a.layers[digest] = have
+		} else if err := os.Rename(a.stagedPath(digest, layerSuffix), a.file(digest, layerSuffix)); err != nil {
+			return nil, err
+		}
+	}
+	m := a.manifest(a.manifests[a.image.Digest])
+	text, err := json.Marshal(m)
+	if err == nil {
+		err = replace.SyncDir(a.o.Dir)
+	}
+	if err == nil {
+		err = replace.File(a.file(m.Digest, manifestSuffix), text)
+	}
+	if err != nil {
+		return nil, err
+	}
+	a.manifests[m.Digest] = m
+	a.held[m.Digest]++
+	store, kept := a.Store, &Archive{Manifest: m}
+	kept.Digest, kept.release = m.Digest, func() { store.release(m.Digest) }
+	return kept, nil
+}
+
+func (a *adding) stagedPath(digest, suffix string) string {
+	return filepath.Join(a.dir, hexOf(digest)+suffix)
+}

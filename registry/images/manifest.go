@@ -1,0 +1,88 @@
+package images
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/muster-cloud/muster"
+)
+
+// loadManifests reads the manifests of all OCI images. One that is damaged is nil.
+func (s *Store) loadManifests() error {
+	entries, err := os.ReadDir(s.o.Dir)
+	for _, entry := range entries {
+		digest, ok := digestIn(entry.Name(), manifestSuffix)
+		if !ok {
+			continue
+		}
+		var m *muster.ImageManifest
+		if text, err := os.ReadFile(s.file(digest, manifestSuffix)); err != nil || json.Unmarshal(text, &m) != nil {
+			m = nil
+		}
+		s.manifests[digest] = m
+	}
+	return err
+}
+
+// storedLocked returns the layers of all OCI images by digest.
+func (s *Store) storedLocked() map[string]muster.ImageLayer {
+	layers := map[string]muster.ImageLayer{}
+	for _, m := range s.manifests {
+		if m == nil {
+			continue
+		}
+		for _, l := range m.Layers() {
+			layers[l.Digest] = l
+		}
+	}
+	return layers
+}
+
+// intact reports whether the file of a layer exists with its size.
+func (s *Store) intact(l muster.ImageLayer) bool {
+	info, err := os.Stat(s.file(l.Digest, layerSuffix))
+	return err == nil && info.Size() == l.Size
+}
+
+// HasLayers returns those of the digests whose layers are stored.
+func (s *Store) HasLayers(digests []string) []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	stored, found := s.storedLocked(), []string{}
+	for _, digest := range digests {
+		if l, ok := stored[digest]; ok && s.intact(l) {
+			found = append(found, digest)
+		}
+	}
+	return found
+}
+
+// Files returns the paths of the files that the image of a digest consists of. They may be missing.
+func (s *Store) Files(digest string) []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m := s.manifests[digest]
+	if m == nil {
+		return []string{s.file(digest, suffix)}
+	}
+	var paths []string
+	for _, l := range m.Layers() {
+		paths = append(paths, s.file(l.Digest, layerSuffix))
+	}
+	return append(paths, s.file(digest, manifestSuffix))
+}
+
+// file returns the path of a file of a valid digest.
+func (s *Store) file(digest, suffix string) string {
+	return filepath.Join(s.o.Dir, hexOf(digest)+suffix)
+}
+
+func hexOf(digest string) string { return strings.TrimPrefix(digest, prefix) }
+
+// digestIn returns the digest in the name of a file with a suffix.
+func digestIn(name, suffix string) (string, bool) {
+	hex, ok := strings.CutSuffix(name, suffix)
+	return prefix + hex, ok && muster.CheckDigest("digest", prefix+hex) == nil
+}

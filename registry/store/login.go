@@ -1,0 +1,34 @@
+package store
+
+import (
+	"context"
+
+	"gorm.io/gorm"
+
+	"github.com/muster-cloud/muster"
+)
+
+// RegistryLogins returns the settings of all OCI registries, sorted by host.
+func (s *Store) RegistryLogins(ctx context.Context) (all []*muster.RegistryLogin, err error) {
+	if err := s.history.WithContext(ctx).Order("host").Find(&all).Error; err != nil {
+		return nil, s.refused("read the logins of registries", err)
+	}
+	return all, nil
+}
+
+// SaveRegistryLogin adds or replaces the settings of a registry. It causes no revision.
+func (s *Store) SaveRegistryLogin(ctx context.Context, l muster.RegistryLogin) error {
+	if err := s.tx(ctx, func(tx *gorm.DB) error { return upsert(tx, []*muster.RegistryLogin{&l}) }); err != nil {
+		return s.refused("save the login of a registry", err)
+	}
+	return nil
+}
+
+// DeleteRegistryLogin deletes the settings of a registry, if there are any. It causes no revision.
+func (s *Store) DeleteRegistryLogin(ctx context.Context, host string) error {
+	err := s.tx(ctx, func(tx *gorm.DB) error { return tx.Delete(&muster.RegistryLogin{}, "host = ?", host).Error })
+	if err != nil {
+		return s.refused("delete the login of a registry", err)
+	}
+	return nil
+}

@@ -1,0 +1,68 @@
+package server
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/imageref"
+	"github.com/muster-cloud/muster/internal/oci"
+	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/registry/images"
+)
+
+// imageSource implements registry.ImageSource: it pulls from OCI registries into the store of images.
+type imageSource struct {
+	*images.Store
+	log *slog.Logger
+}
+
+func openRepository(ctx context.Context, reference string, login muster.RegistryLogin) (*oci.Repository, error) {
+	ref, err := imageref.Parse(reference)
+	if err != nil {
+		return nil, muster.InvalidField("reference", "%v", err)
+	}
+	return oci.Open(ctx, ref, login)
+}
+
+func (s imageSource) Pull(ctx context.Context, order registry.PullOrder) error {
+	began := time.Now()
+	repository, err := openRepository(ctx, order.Reference, order.Login)
+	if err != nil {
+		return err
+	}
+	defer repository.Close()
+	img, err := repository.Image(ctx, order.Architectures)
+	if err != nil {
+		return err
+	}
+	kept, err := s.Add(ctx, img, order.Progress)
+	if err != nil {
+		return err
+	}
+	defer kept.Release()
+	if err := order.Keep(kept.Image()); err != nil {
+		return err
+	}
+	s.log.Info("an image was pulled", "reference", order.Reference, "digest", kept.Digest, "took", time.Since(began))
+	return nil
+}
+
+func (imageSource) Digest(ctx context.Context, reference string, login muster.RegistryLogin) (string, error) {
+	repository, err := openRepository(ctx, reference, login)
+	if err != nil {
+		return "", err
+	}
+	defer repository.Close()
+	return repository.Digest(ctx)
+}
+
+// verifyTime is shorter than the timeout of clients, so that they get the reason.
+const verifyTime = 8 * time.Second
+
+func (imageSource) Verify(ctx context.Context, login muster.RegistryLogin) error {
+	ctx, cancel := context.WithTimeout(ctx, verifyTime)
+	defer cancel()
+	return oci.Verify(ctx, login)
+}

@@ -2,11 +2,14 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,13 +19,15 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/cli/doctor"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/local"
 	"github.com/muster-cloud/muster/server"
 )
 
 const doctorLong = `Check whether an agent can work on this machine and run instances. Each check prints one
 line with its result and, if it is not OK, what to do. FAIL means that an agent cannot
 work; WARN needs attention. Use the same flags as for the agent. On a machine that
-joined, the server and the node name are known.
+joined, the server and the node name are known. Where muster dev has its data in ./.muster,
+that cluster is checked, unless an installed agent runs or has joined.
 
 This changes nothing and works without root, but some checks need root. The exit code is
 8 if a check is FAIL, otherwise 0.
@@ -39,6 +44,7 @@ type doctorFlags struct {
 	agentFlags
 	network   netip.Prefix
 	leftovers bool // remove them instead of checking
+	stopped   bool // the agent belongs to a `muster dev` that does not run
 }
 
 func (a *app) doctorCommand() *cobra.Command {
@@ -76,10 +82,8 @@ func (a *app) doctorCommand() *cobra.Command {
 
 func (a *app) doctor(command *cobra.Command, d doctorFlags) (err error) {
 	ctx := command.Context()
-	// Beside `make run`, the agent to examine is that one.
-	dev := filepath.Join(defaultDevDir, "agent")
-	if !command.Flags().Changed("state-dir") && !agent.AtWork(d.stateDir) && agent.AtWork(dev) {
-		d.stateDir = dev
+	if !command.Flags().Changed("state-dir") {
+		a.preferDevCluster(&d)
 	}
 	if d.stateDir, err = filepath.Abs(d.stateDir); err != nil {
 		return usageError("--state-dir cannot be found: %w", err)
@@ -99,6 +103,7 @@ func (a *app) doctor(command *cobra.Command, d doctorFlags) (err error) {
 	facts, err := doctor.Gather(ctx, doctor.Options{
 		Machines: nspawn.Options{StateDir: d.stateDir, CgroupPrefix: d.cgroupPrefix, Launcher: nspawn.Launcher(d.launcher), ResolvConf: d.resolvConf},
 		AtWork:   agent.AtWork(d.stateDir), Listen: d.listen, Node: d.id, Network: d.network, Client: c,
+		Stopped: d.stopped,
 	})
 	if err != nil {
 		return err
@@ -113,8 +118,32 @@ func (a *app) doctor(command *cobra.Command, d doctorFlags) (err error) {
 	return nil
 }
 
-// doctorClient returns a client of the agent's server, or nil if no server is known. If the machine has joined, it
-// also completes the flags from the saved credentials.
+// preferDevCluster selects the agent of `muster dev` in the working directory, if there is one. An installed agent
+// takes precedence while it runs. If neither runs, it also does when it has joined or --server is given.
+func (a *app) preferDevCluster(d *doctorFlags) {
+	dir, err := filepath.Abs(defaultDevDir)
+	if _, missing := os.Stat(dir); err != nil || missing != nil || agent.AtWork(d.stateDir) {
+		return
+	}
+	agentDir, serverDir := filepath.Join(dir, "agent"), filepath.Join(dir, "server")
+	if agent.AtWork(agentDir) {
+		d.stateDir = agentDir
+		return
+	}
+	if _, err := agent.OpenCredentials(d.stateDir); !errors.Is(err, fs.ErrNotExist) || a.serverGiven {
+		return
+	}
+	switch _, err := os.Stat(serverDir); {
+	case err == nil: // without root, muster dev runs a server and no agent
+		serves := func(s local.Server) bool { return s.KeyFile == server.AdminKeyFile(serverDir) }
+		d.stateDir, d.stopped = agentDir, !slices.ContainsFunc(a.serversHere(), serves)
+	case errors.Is(err, fs.ErrPermission): // the cluster is root's, and may be running
+		d.stateDir = agentDir
+	}
+}
+
+// doctorClient returns a client of the agent's server, or nil if no server is known or it is stopped. If the machine
+// has joined, it also completes the flags from the saved credentials.
 func (a *app) doctorClient(command *cobra.Command, d *doctorFlags) (*client.Client, error) {
 	server, _ := a.std.LookupEnv(variableOf("server"))
 	named := a.serverGiven || server != ""
@@ -128,9 +157,12 @@ func (a *app) doctorClient(command *cobra.Command, d *doctorFlags) (*client.Clie
 			}
 			d.listen = l.place(command.Context(), l.serverHere())
 		}
-		if !named {
+		if !named && !d.stopped {
 			return clientOf(joined, joined.Server())
 		}
+	}
+	if !named && d.stopped { // another cluster's server may have its port by now
+		return nil, nil
 	}
 	t, err := a.resolveEndpoint()
 	if err != nil || !t.named && t.local == nil {

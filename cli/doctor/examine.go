@@ -257,6 +257,8 @@ func (f Facts) names() Finding {
 func (f Facts) server(version string) Finding {
 	s := f.Server
 	switch {
+	case s.Stopped:
+		return Finding{"server", Warn, "not checked: muster dev is stopped; start it with make run or muster dev"}
 	case s.Unnamed:
 		return Finding{"server", Warn, "not checked: no server runs here, and none was named; name the agent's " +
 			"server " +

@@ -74,6 +74,7 @@ type Names struct {
 type Server struct {
 	URL     string
 	Unnamed bool // no server is known
+	Stopped bool // it belongs to a `muster dev` that does not run; Unnamed is set too
 	Local   bool // its address belongs to this machine
 	Err     error
 	Refused bool // it answers, but does not return its version

@@ -34,6 +34,7 @@ type Options struct {
 	Node     string         // id of the node; required
 	Network  netip.Prefix   // network of all instances of the cluster; required
 	Client   *client.Client // client of the agent's server; nil: unknown server
+	Stopped  bool           // Client is nil because the server belongs to a `muster dev` that does not run
 	Patience time.Duration  // timeout of each network request; default 3 s
 }
 
@@ -171,7 +172,7 @@ func askAgent(ctx context.Context, o Options) string {
 
 func lookAtServer(ctx context.Context, o Options) Server {
 	if o.Client == nil {
-		return Server{Unnamed: true}
+		return Server{Unnamed: true, Stopped: o.Stopped}
 	}
 	endpoint, err := url.Parse(o.Client.URL())
 	if err != nil {

@@ -21,6 +21,7 @@ type progress struct {
 
 	mu   sync.Mutex
 	text string
+	kept string // the last text that keep printed
 }
 
 const progressPause = 250 * time.Millisecond
@@ -58,6 +59,17 @@ func (p *progress) show(text string) {
 	if !p.live {
 		_, _ = fmt.Fprintln(p.w, text)
 	}
+}
+
+// keep prints the state in full above the updated line, if a terminal is too narrow for it. It does not repeat a text.
+func (p *progress) keep() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.live || p.text == p.kept || cut(p.text, columnsOf(p.w)-1) == p.text {
+		return
+	}
+	p.kept = p.text
+	_, _ = fmt.Fprint(p.w, "\r\x1b[K", p.text, "\n")
 }
 
 // tick updates the elapsed seconds on a terminal.

@@ -88,7 +88,12 @@ func (a *app) finishService(ctx context.Context, api *client.Client, s *client.S
 	var failure error
 	if w != nil {
 		line := startProgress(ctx, a.std.Err, serviceProgress(s))
-		s, failure = w.await(ctx, api, s, func(s *client.Service) { line.show(serviceProgress(s)) })
+		s, failure = w.await(ctx, api, s, func(s *client.Service) {
+			line.show(serviceProgress(s))
+			if s.Status == muster.ServiceRunning && s.Health == muster.HealthBad {
+				line.keep() // this state can last until the timeout, and its cause is at the end of the line
+			}
+		})
 		line.stop()
 	}
 	if wait := (*waitError)(nil); failure != nil && !errors.As(failure, &wait) {
@@ -158,8 +163,11 @@ func (w *serviceWaiting) await(ctx context.Context, api *client.Client, s *clien
 	case watch.outcome == missed:
 		return s, &waitError{fmt.Sprintf("%s is %s instead of %s: %s; see muster why %s", s.ID, s.Status, w.goal, watch.reason(), s.ID)}
 	case errors.Is(err, context.DeadlineExceeded):
-		return s, &waitError{fmt.Sprintf("%s is still %s after %s instead of %s; the operation continues, see muster "+
-			"why %s", s.ID, serviceState(s), span(w.timeout), w.goal, s.ID)}
+		text := fmt.Sprintf("%s is still %s after %s instead of %s", s.ID, serviceState(s), span(w.timeout), w.goal)
+		if reason := serviceReason(s); reason != "" {
+			text += ": " + reason
+		}
+		return s, &waitError{fmt.Sprintf("%s; the operation continues, see muster why %s", text, s.ID)}
 	}
 	return s, err
 }

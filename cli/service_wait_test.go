@@ -3,12 +3,15 @@ package cli_test
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/muster-cloud/muster/cli"
 )
 
 // deployments answers `service deploy` with svc-1, and its watch of services with the given changes of svc-1.
@@ -92,4 +95,33 @@ func TestDeploy_WaitsUntilAServiceHasStarted(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestDeploy_SaysWhyItWaits(t *testing.T) {
+	const reason = "its node port is not available: 192.0.2.9 is not an IPv4 address of this node; add it to the node"
+	unhealthy := `"status": "RUNNING", "health": "UNHEALTHY", "unhealthyBecause": {"reason": "` + reason + `"}`
+	deploy := func(t *testing.T, timeout string, changes ...string) (code int, shown string) {
+		s := httptest.NewServer(&deployments{changes})
+		defer s.Close()
+		env := map[string]string{"MUSTER_SERVER": s.URL, "MUSTER_KEY": someKey}
+		screen, read := terminal(t, 80)
+		args := []string{"service", "deploy", "web", "--instance", "i-7", "--wait", "--wait-timeout", timeout, "--", "web"}
+		code = cli.Main(t.Context(), args, cli.Std{
+			Program: "muster", In: strings.NewReader(""), Out: io.Discard, Err: screen,
+			LookupEnv: func(name string) (string, bool) { value, ok := env[name]; return value, ok },
+		})
+		return code, read()
+	}
+	t.Run("once and in full on a narrow terminal", func(t *testing.T) {
+		code, shown := deploy(t, "1m", unhealthy, unhealthy, `"status": "RUNNING", "health": "HEALTHY"`)
+		if code != 0 || strings.Count(shown, reason+"\n") != 1 {
+			t.Errorf("it ended with %d and showed %q", code, shown)
+		}
+	})
+	t.Run("when the time is up", func(t *testing.T) {
+		code, shown := deploy(t, "3s", unhealthy)
+		if code != 7 || !strings.Contains(shown, "instead of HEALTHY: "+reason+"; the operation continues") {
+			t.Errorf("it ended with %d and showed %q", code, shown)
+		}
+	})
 }

@@ -139,8 +139,16 @@ func orNothing(reason string) string {
 	return reason
 }
 
-// runs explains the health of a running service by its checks.
+// noNodePort begins the reason that an agent reports for a service whose node port it cannot forward.
+const noNodePort = "its node port is not available"
+
+// runs explains the health of a running service by its node port and its checks.
 func (w *answer) runs(s *client.Service) {
+	if reason := serviceReason(s); strings.HasPrefix(reason, noNodePort) {
+		w.because("%s", reason)
+		w.advise("correct the cause on its node, which keeps retrying")
+		w.advise("or remove it, and deploy it with another --publish: muster service remove %s", s.ID)
+	}
 	found := map[string]muster.CheckResult{}
 	for _, r := range s.CheckResults {
 		found[r.Name] = r

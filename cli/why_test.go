@@ -46,6 +46,7 @@ func TestWhy_SaysWhereToLook(t *testing.T) {
 	}
 	const failing = `"status": "RUNNING", "health": "UNHEALTHY", "checks": [{"name": "probe", "kind": "EXEC", "command": ["probe", "-x"]}],
 		"checkResults": [{"name": "probe", "status": "CRITICAL", "at": "2026-01-02T03:04:05Z"}]`
+	const noPort = `"unhealthyBecause": {"reason": "its node port is not available: no such address"}, `
 	for name, c := range map[string]struct {
 		service  string
 		says     []string
@@ -55,6 +56,16 @@ func TestWhy_SaysWhereToLook(t *testing.T) {
 		"a check of what is":    {service(failing + `, "announced": true`), []string{"muster logs i-7\n", "muster exec svc-1 -- probe -x\n"}, "logs svc-1"},
 		"a port of root's":      {service(`"status": "FAILED", "statusReason": "exited with status 1: bind: Permission denied"`), []string{"muster logs svc-1\n", "only root can listen on ports below 1024"}, "exec"},
 		"no program to execute": {service(`"status": "FAILED", "statusReason": "could not start: execute \"./x\": permission denied"`), []string{"muster logs svc-1\n"}, "1024"},
+		"no node port": {
+			service(noPort + `"status": "RUNNING", "health": "UNHEALTHY"`),
+			[]string{"because its node port is not available: no such address\n", "another --publish"},
+			"muster logs",
+		},
+		"no node port, and a failing check": {
+			service(noPort + failing),
+			[]string{"because its node port is not available: no such address\n", "because its check probe"},
+			"no reason",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, out, said := answers(t, map[string]string{

@@ -137,7 +137,8 @@ func (p Publication) validate() error {
 	case !p.To.Addr().Is4() || p.To.Port() == 0:
 		return muster.InvalidField("to", "%s is not an IPv4 address with a port", p.To)
 	case p.At.IsValid() && (!p.At.Is4() || !p.At.IsLoopback() && !isLocal(p.At)):
-		return muster.InvalidField("address", "%s is not an IPv4 address of this node", p.At)
+		return muster.Errorf(muster.Invalid,
+			"%s is not an IPv4 address of this node; add it to the node, or deploy with another address", p.At)
 	}
 	return nil
 }

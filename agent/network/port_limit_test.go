@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/muster-cloud/muster"
@@ -82,8 +83,8 @@ func TestPublisher_AtOneAddress(t *testing.T) {
 	_, err = p.Publish(network.Publication{
 		Owner: "svc-4", Protocol: muster.TCP, To: netip.MustParseAddrPort("10.99.7.2:1"), At: netip.MustParseAddr("192.0.2.77"),
 	})
-	if muster.CodeOf(err) != muster.Invalid {
-		t.Errorf("another host's address: %v, want INVALID", err)
+	if muster.CodeOf(err) != muster.Invalid || !strings.Contains(err.Error(), "add it to the node, or") {
+		t.Errorf("another host's address: %v, want INVALID with the next step", err)
 	}
 	if err := p.Keep(nil); err != nil {
 		t.Fatal(err)

@@ -103,6 +103,17 @@ func (m *newMachine) join(ctx context.Context, remote *machine.Connection, paylo
 	if err = remote.Install(ctx, payload, m.begin); err != nil {
 		_, _ = m.api.RevokeJoinToken(context.WithoutCancel(ctx), made.JoinToken.ID) // if this fails, the token expires
 	}
+	return withNameFlag(err)
+}
+
+// withNameFlag replaces the agent's flag --id in the advice of a failed step with --name, which sets it.
+func withNameFlag(err error) error {
+	if failed, ok := errors.AsType[*machine.StepError](err); ok {
+		flags := strings.NewReplacer("another --id", "another --name", "the node with --id", "the node with --name")
+		for k, line := range failed.Words {
+			failed.Words[k] = flags.Replace(line)
+		}
+	}
 	return err
 }
 

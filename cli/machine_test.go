@@ -3,6 +3,7 @@ package cli_test
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -40,5 +41,30 @@ func TestMachineAdd_RefusesFirst(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(dir, "ssh.called")); err == nil {
 		t.Error("ssh was called")
+	}
+}
+
+// The agent's advice names its own flag --id, which `machine add` does not have.
+func TestMachineAdd_AdvisesItsOwnFlagForATakenName(t *testing.T) {
+	const program = `#!/bin/sh
+read -r script
+printf '@muster %s\n' 'fact machine ` + runtime.GOARCH + `' 'fact systemd 252' 'fact server 192.0.2.1:9000' ready
+cat >/dev/null
+taken='word muster: the name b belongs to the node at 192.0.2.2: if not, give this machine another --id'
+printf '@muster %s\n' 'step start the agent' "$taken" "$taken" failed
+`
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "ssh"), []byte(program), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	code, _, said := answers(t, map[string]string{
+		"ReadServerInfo":  `{"serverInfo": {}}`,
+		"CreateJoinToken": `{"createJoinToken": {"text": "secret", "joinToken": {"id": "t-1"}}}`,
+		"RevokeJoinToken": `{"revokeJoinToken": {"joinToken": {"id": "t-1"}}}`,
+	}, "machine", "add", "root@b", "--host", "192.0.2.1:9000")
+	if code != 1 || !strings.Contains(said, "start the agent: muster: the name b belongs to") ||
+		!strings.HasSuffix(said, "give this machine another --name\n") || strings.Contains(said, "--id") {
+		t.Errorf("it ended with %d and said %q", code, said)
 	}
 }

@@ -109,7 +109,11 @@ func (c *Connection) follow(step, last string, begin func(step string)) error {
 		}
 	}
 	_ = c.ssh.Wait() // ssh has ended, or its output was closed; all of its messages have arrived afterwards
-	return &StepError{Step: step, Words: append(words, c.said.lines()...), Lost: step != "connect"}
+	words = append(words, c.said.lines()...)
+	if step == "connect" {
+		return &StepError{Step: step, Words: words, Next: loginAdvice(words)}
+	}
+	return &StepError{Step: step, Words: words, Lost: true}
 }
 
 func (f *Facts) set(text string) {

@@ -208,3 +208,35 @@ func TestChoose(t *testing.T) {
 		})
 	}
 }
+
+func TestConnect_NamesTheNextStep(t *testing.T) {
+	const unknownKey = "Host key verification failed."
+	for name, c := range map[string]struct{ said, want string }{
+		"an unknown host key": {unknownKey, "connect: Host key verification failed; log in once with ssh"},
+		"a changed host key":  {"Host key for b has changed and you have requested it.\n" + unknownKey, "ssh-keygen -R"},
+		"a refused key":       {"admin@b: Permission denied (publickey).", "--identity"},
+		"too many keys":       {"Received disconnect: Too many authentication failures\nDisconnected", "--identity"},
+		"an unknown host":     {"ssh: Could not resolve hostname b: Name or service not known", "check the host's name"},
+		"no sshd":             {"ssh: connect to host b port 22: Connection refused", "--port"},
+		"a sudo password":     {"sudo: a password is required", "NOPASSWD"},
+		"no sudo rights":      {"admin is not in the sudoers file.", "NOPASSWD"},
+		"no sudo":             {"sh: 1: exec: sudo: not found", "install sudo"},
+		"a warning of sudo":   {"sudo: unable to resolve host b\nsudo: a password is required", "NOPASSWD"},
+		"a harmless denial":   {"bash: .bashrc: Permission denied\nsudo: a password is required", "NOPASSWD"},
+		"something else":      {"This account is currently not available.", "check that ssh logs in"},
+		"no message":          {"", "connect: no reason was given; check that ssh logs in"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			program := "#!/bin/sh\ncat >&2 <<'END'\n" + c.said + "\nEND\nexit 255\n"
+			if err := os.WriteFile(filepath.Join(dir, "ssh"), []byte(program), 0o755); err != nil {
+				t.Fatal(err)
+			}
+			t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+			_, err := machine.Connect(t.Context(), machine.Login{Host: "admin@b"})
+			if err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("it is %v, want %q in it", err, c.want)
+			}
+		})
+	}
+}

@@ -100,7 +100,7 @@ func TestPackages_MachineAdd(t *testing.T) {
 	server.Run(t, "sh", "-ec", `echo MUSTER_LISTEN=0.0.0.0:9000 >>/etc/default/muster-server
 		systemctl restart muster-server`)
 
-	server.refuses(t, other, "root@10.0.0.2: connect: Host key verification failed.", "root@10.0.0.2")
+	server.refuses(t, other, "root@10.0.0.2: connect: Host key verification failed; log in", "root@10.0.0.2")
 	server.Run(t, "sh", "-ec", "ssh-keyscan -p 2222 10.0.0.2 >/root/.ssh/known_hosts")
 	server.refuses(t, other, "start the agent: muster: the name "+taken+" belongs to", "--name", taken, "root@10.0.0.2")
 	server.refuses(t, other, "start the agent: muster: the name "+taken+" belongs to", "--name", taken, "root@10.0.0.2",

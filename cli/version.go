@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"runtime"
@@ -15,8 +16,12 @@ import (
 // sourceVersion is the version of builds from a checkout that is no tagged release.
 const sourceVersion = "0.1.0"
 
-// version returns the version of this program. Go records it for a program that `go install …@VERSION` or a build of a
-// tagged commit made.
+// packageVersion is the VERSION of `make package`; empty: none was given. The linker sets it, so it cannot be a
+// constant.
+var packageVersion string
+
+// version returns the version of this program: packageVersion, else the version that Go records for
+// `go install …@VERSION` or a build of a tagged commit, else sourceVersion.
 func version() string { return readBuildInfo().Version }
 
 // buildInfo is the output of `muster version`.
@@ -29,7 +34,10 @@ type buildInfo struct {
 }
 
 func readBuildInfo() buildInfo {
-	info := buildInfo{Version: sourceVersion, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	info := buildInfo{
+		Version: cmp.Or(packageVersion, sourceVersion), Go: runtime.Version(),
+		Platform: runtime.GOOS + "/" + runtime.GOARCH,
+	}
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
 		return info
@@ -38,7 +46,7 @@ func readBuildInfo() buildInfo {
 	switch {
 	case module.IsPseudoVersion(recorded): // has the commit also where there is no checkout
 		info.Commit, _ = module.PseudoVersionRev(recorded)
-	case semver.IsValid(recorded):
+	case semver.IsValid(recorded) && packageVersion == "":
 		info.Version = strings.TrimPrefix(recorded, "v")
 	}
 	for _, setting := range build.Settings {

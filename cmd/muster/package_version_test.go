@@ -39,6 +39,19 @@ func TestPackages_Version(t *testing.T) {
 	}
 }
 
+// TestPackages_OwnVersion checks that the program and the manual pages have the version of their package.
+func TestPackages_OwnVersion(t *testing.T) {
+	dir := t.TempDir()
+	command(t, "dpkg-deb", "--extract", "../../bin/test-packages/0.0.1/muster_0.0.1_amd64.deb", dir)
+	if out := command(t, filepath.Join(dir, "usr/bin/muster"), "version"); !strings.HasPrefix(out, "muster 0.0.1 (") {
+		t.Errorf("the program prints %q", out)
+	}
+	page := command(t, "zcat", filepath.Join(dir, "usr/share/man/man1/muster.1.gz"))
+	if !strings.Contains(page, `"muster 0.0.1"`) {
+		t.Errorf("the manual page begins with %.80q", page)
+	}
+}
+
 // writeModule writes the source tree as a version of the module, in the format of a module proxy.
 func writeModule(t *testing.T, dir, version string) {
 	t.Helper()

@@ -2,10 +2,10 @@
 # Installs muster's program, units with their settings, completion and manual pages. Starts nothing, and leaves settings
 # that exist as they are.
 #
-#   internal/build/install.sh [PROGRAM]
+#   internal/build/install.sh [PROGRAM [NATIVE]]
 #
-# PROGRAM is the file to install. bin/muster by default, which also writes the pages and the completion: PROGRAM may be
-# for another kind of machine. Environment:
+# PROGRAM is the file to install, and may be for another kind of machine. NATIVE runs on this one and writes the pages
+# and the completion. Both are bin/muster by default. Environment:
 #   PREFIX    where the program will run (/usr/local)
 #   DESTDIR   put before every path, for packages
 #   UNITDIR   for units; systemd reads $PREFIX/lib/systemd/system for the prefixes /usr and /usr/local only
@@ -13,6 +13,7 @@ set -euo pipefail
 umask 022
 cd "$(dirname "$0")/../.."
 program=${1:-bin/muster}
+native=${2:-bin/muster}
 prefix=${PREFIX:-/usr/local}
 units=${UNITDIR:-$prefix/lib/systemd/system}
 root=${DESTDIR:-}
@@ -30,14 +31,14 @@ for settings in examples/systemd/default/*; do
 done
 while read -r shell path; do
 	install -d "$share/${path%/*}"
-	bin/muster completion "$shell" >"$share/$path"
+	"$native" completion "$shell" >"$share/$path"
 	chmod 0644 "$share/$path"
 done <<-'END'
 	bash bash-completion/completions/muster
 	zsh zsh/site-functions/_muster
 	fish fish/vendor_completions.d/muster.fish
 END
-bin/muster man "$share/man/man1"
+"$native" man "$share/man/man1"
 if [ -z "$root" ] && [ -d /run/systemd/system ] && [ "$(id -u)" -eq 0 ]; then
 	systemctl daemon-reload
 fi

@@ -5,12 +5,22 @@
 #
 # They replace those of an earlier build, so that a pattern such as muster_*_amd64.deb fits one file.
 # The version is the release's. Between releases the time and the commit follow it, so that a later build is an upgrade.
+# VERSION replaces it, also in `muster version` and the manual pages.
 # The program is linked like bin/muster and needs the C library of the machine that builds it, or a newer one.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 out=$(realpath -m "${OUT:-bin/packages}")
 parts=$PWD/internal/build/package
 host=$(go env GOHOSTARCH)
+ldflags='-s -w'
+if [ -n "${VERSION:-}" ]; then
+	# A server refuses agents whose version is longer than 63 bytes.
+	if [[ ! $VERSION =~ ^v?[0-9][0-9A-Za-z.+~-]{0,62}$ ]]; then
+		echo "package: VERSION=$VERSION is not a version of up to 63 characters; use one such as 1.2.3 or 1.2.3-rc1" >&2
+		exit 2
+	fi
+	ldflags+=" -X $(go list -m)/cli.packageVersion=${VERSION#v}"
+fi
 
 version_of_source() {
 	local version
@@ -31,7 +41,7 @@ build() { # arch, file
 		*) echo "package: there are no packages for $1, only for amd64 and arm64" >&2 && exit 2 ;;
 		esac
 	fi
-	env CGO_ENABLED=1 GOARCH="$1" ${cc:+CC=$cc} go build -ldflags='-s -w' -o "$2" ./cmd/muster
+	env CGO_ENABLED=1 GOARCH="$1" ${cc:+CC=$cc} go build -ldflags="$ldflags" -o "$2" ./cmd/muster
 }
 
 # newest_glibc prints the lowest version of the C library that a program runs with.
@@ -45,13 +55,14 @@ go build -modfile=internal/build/package/nfpm.mod -o "$nfpm" github.com/goreleas
 mkdir -p "$out"
 rm -f "$out"/muster[-_]*.{deb,rpm}
 read -r -a all <<<"${ARCH:-amd64 arm64}"
+build "$host" "$PWD/bin/muster-$host" # writes the manual pages, which name its version
 for ARCH in "${all[@]}"; do
 	files=$out/files-$ARCH
 	rm -rf "$files"
-	build "$ARCH" "$PWD/bin/muster-$ARCH"
+	[ "$ARCH" = "$host" ] || build "$ARCH" "$PWD/bin/muster-$ARCH"
 	GLIBC=$(newest_glibc "$PWD/bin/muster-$ARCH")
 	export ARCH GLIBC
-	DESTDIR=$files PREFIX=/usr internal/build/install.sh "$PWD/bin/muster-$ARCH" >/dev/null
+	DESTDIR=$files PREFIX=/usr internal/build/install.sh "$PWD/bin/muster-$ARCH" "$PWD/bin/muster-$host" >/dev/null
 	gzip -9n "$files"/usr/share/man/man1/*
 	mv "$files/usr/share/zsh/site-functions/_muster" "$files" # each distribution has its own place
 	rmdir -p "$files/usr/share/zsh/site-functions" 2>/dev/null || true

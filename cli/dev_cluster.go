@@ -85,7 +85,7 @@ func (d *devFlags) isNew() bool {
 
 // newCluster chooses the settings of a new cluster and stores them.
 func (d *devFlags) newCluster(path string, others []local.Server) (devCluster, error) {
-	c := devCluster{PublishAddress: d.agent.publishAt}
+	c := devCluster{InstanceNetwork: d.server.InstanceNetwork, PublishAddress: d.agent.publishAt}
 	if !d.given("instance-network") {
 		var before int
 		c.InstanceNetwork, before = d.freeNetwork(others)

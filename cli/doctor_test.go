@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,5 +44,23 @@ func TestDoctor_InACheckoutWhoseClusterIsStopped(t *testing.T) {
 				t.Errorf("it said %q and printed\n%s", said, out)
 			}
 		})
+	}
+}
+
+func TestDoctor_KnowsTheNetworkThatDevWasCreatedWith(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0") // ends muster dev once it has stored its settings
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	dir, env := t.TempDir(), map[string]string{"MUSTER_RUN_DIR": t.TempDir()}
+	code, _, said := run(env,
+		"dev", "--data-dir", dir, "--listen", taken.Addr().String(), "--instance-network", "10.233.0.0/16")
+	if code != 4 {
+		t.Fatalf("muster dev ended with %d and said %q", code, said)
+	}
+	_, out, said := run(env, "doctor", "--state-dir", filepath.Join(dir, "agent"), "--listen", "127.0.0.1:0")
+	if !strings.Contains(out, "10.233.0.0/16") {
+		t.Errorf("it said %q and printed\n%s", said, out)
 	}
 }

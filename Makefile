@@ -13,7 +13,7 @@ VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 RACE := ./agent/artifact ./agent/check ./agent/deploy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... \
 	./internal/simulation ./registration ./registry/... ./server
 
-.PHONY: help setup run build install package man test test-v2 test-upgrade test-packages proof race fuzz soak bench lint generate check compat clean
+.PHONY: help setup run build install package man test test-v2 test-upgrade test-packages test-images proof race fuzz soak bench lint generate check compat clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -68,6 +68,10 @@ test-packages: ## install the program in the ways that docs/install.md describes
 	@VERSION=0.0.2 OUT=bin/test-packages/0.0.2 internal/build/package.sh
 	go test -tags=packages -count=1 -timeout=30m -run='^TestPackages_' ./cmd/muster
 
+test-images: ## build, pull and run OCI images with a real builder and registry: as root
+	@internal/build/setup.sh images
+	go test -tags=images -count=1 -timeout=30m -run='^TestOCI_' ./cmd/muster
+
 proof: ## run the long proofs, or one of them with ONLY=NAME: minutes to hours, as root
 	@internal/build/setup.sh test
 	@internal/build/proof.sh $(ONLY)
@@ -95,11 +99,11 @@ bench: ## print a table of the benchmarks' figures
 lint: ## formatting, vet, staticcheck and the rules of the house
 	@unformatted=$$(go tool gofumpt -l .); \
 	if [ -n "$$unformatted" ]; then echo "not formatted: run \`go tool gofumpt -w\` on:" $$unformatted; exit 1; fi
-	go vet -tags=upgrade,packages ./...
-	go tool staticcheck -tags=upgrade,packages ./...
+	go vet -tags=upgrade,packages,images ./...
+	go tool staticcheck -tags=upgrade,packages,images ./...
 	go test ./internal/deptest
 
-generate: ## write the generated code anew: gqlgen, genqlient, the console, the JavaScript clients of tests
+generate: ## write the generated code anew: gqlgen, genqlient, muster-init, the console, the JavaScript clients of tests
 	@internal/build/setup.sh generate
 	@internal/build/generated.sh
 

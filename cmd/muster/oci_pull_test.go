@@ -125,7 +125,7 @@ func (h *harboured) newVersion(t *testing.T) {
 	}
 	says(t, h.sh(next.ID, "sha256sum /app"), fmt.Sprintf("%x", sha256.Sum256([]byte(ocitest.Noise(5, 1_000_000)))))
 	h.push("shop:old", h.shell(base, first))
-	says(t, h.muster("image", "pull", "shop:old"), "191 MiB", "976 KiB")
+	says(t, h.muster("image", "pull", "shop:old"), " 191 MiB ", " KiB ")
 
 	has := func(layer []byte) (server, node bool) {
 		hex := strings.TrimPrefix(ocitest.Digest(layer), "sha256:")

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # Gets a Debian machine ready: for `run` (build and run), for `package` (build packages for
 # amd64 and arm64), for `test` (all of the checks and tests, which includes what `run` needs),
-# or for `generate` (the same and the code generators).
+# for `generate` (the same and the code generators), or for `images` (the tests of OCI images).
 #
-#   internal/build/setup.sh run|package|test|generate [PACKAGE...]
+#   internal/build/setup.sh run|package|test|generate|images [PACKAGE...]
 #
 # As root it installs the packages that are missing. Otherwise it says which
 # those are and what is left out without them, and fails only when nothing can
 # be built at all.
 set -euo pipefail
 
-want=${1:?say what for: run, package, test or generate}
+want=${1:?say what for: run, package, test, generate or images}
 shift
 
 # What a build cannot do without; what an instance needs on its node; what only
@@ -18,6 +18,7 @@ shift
 build_packages=(gcc libc6-dev)
 node_packages=(systemd-container busybox-static e2fsprogs iproute2 nftables util-linux procps)
 test_packages=(caddy chromium curl dbus haproxy nats-server nginx prometheus systemd-sysv)
+image_packages=(buildah curl dbus docker-registry musl-tools nginx postgresql redis-server skopeo systemd-sysv)
 
 installed() {
 	if command -v dpkg-query >/dev/null; then
@@ -114,7 +115,7 @@ disable_servers() {
 	[ ! -d /run/systemd/system ] || now=--now
 	for package; do
 		case $package in
-		caddy | haproxy | nats-server | nginx | prometheus)
+		caddy | docker-registry | haproxy | nats-server | nginx | postgresql | prometheus | redis-server)
 			systemctl disable $now "$package.service" >>bin/setup.log 2>&1 || true
 			;;
 		esac
@@ -190,6 +191,7 @@ package)
 	arm64) packages+=(gcc-x86-64-linux-gnu libc6-dev-amd64-cross) ;;
 	esac
 	;;
+images) packages+=("${image_packages[@]}") ;;
 test | generate) packages+=("${test_packages[@]}") ;;
 esac
 mapfile -t absent < <(missing "${packages[@]}")

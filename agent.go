@@ -114,7 +114,7 @@ type Assignment struct {
 	Entrypoint []string
 	// Idle reports that the entrypoint of an OCI image must not run, because the instance was launched for a service.
 	Idle bool
-	// Capabilities lists capabilities in addition to those that its image gets.
+	// Capabilities lists the capabilities to add.
 	Capabilities []string
 }
 

@@ -8,7 +8,7 @@ import (
 // The features that agents advertise in Node.Features. An agent ignores settings that it does not know, so a service
 // that needs a feature is placed only on nodes that have it.
 const (
-	FeatureOCIImages      = "oci-images"       // runs OCI images; knows capabilities, stop signals, HEALTHCHECK and exec's tools
+	FeatureOCIImages      = "oci-images"       // also capabilities, stop signals, HEALTHCHECK and exec's tools
 	FeatureRestartOnCheck = "restart-on-check" // applies RestartPolicy.OnCheck
 	FeatureServiceVolumes = "service-volumes"  // makes the user of a service the owner of its volumes
 	FeatureUploads        = "uploads"          // downloads the files of a service from the server

@@ -251,7 +251,7 @@ type LaunchInstanceInput struct {
 	CPULimit     int            `json:"cpuLimit,omitempty"`     // percent of one core; 0: that of Type
 	MemLimitMB   int            `json:"memLimitMb,omitempty"`   // 0: that of Type
 	Entrypoint   []string       `json:"entrypoint,omitempty"`   // see ImageConfig.Run
-	Capabilities []string       `json:"capabilities,omitempty"` // in addition to those that its image gets
+	Capabilities []string       `json:"capabilities,omitempty"` // to add
 }
 
 // Validate refuses invalid settings.

@@ -14,7 +14,7 @@ func (v capabilitiesValue) Type() string   { return "names" }
 func (v capabilitiesValue) String() string { return strings.Join(v.set.Names(), ",") }
 
 func (v capabilitiesValue) Set(text string) error {
-	more, err := muster.ParseCapabilities("", strings.FieldsFunc(text, func(c rune) bool { return c == ',' || c == ' ' }))
+	more, err := muster.ParseCapabilities("", strings.Fields(strings.ReplaceAll(text, ",", " ")))
 	if err != nil {
 		return errors.New("use names from capabilities(7), such as SYS_ADMIN,SYS_PTRACE")
 	}

@@ -14,7 +14,8 @@ import (
 func readCheck(text string) (muster.Check, error) {
 	var c muster.Check
 	err := readKeyValues("--check", text, []keySetter{
-		{"kind", wordKey(&c.Kind, muster.HTTPCheck, muster.TCPCheck, muster.ExecCheck, muster.TTLCheck, muster.HealthCheck)},
+		{"kind", wordKey(&c.Kind,
+			muster.HTTPCheck, muster.TCPCheck, muster.ExecCheck, muster.TTLCheck, muster.HealthCheck)},
 		{"name", textKey(&c.Name)},
 		{"command", func(value string) (err error) {
 			if value == bareValue {

@@ -220,7 +220,8 @@ func (d *deployFlags) declare(f *pflag.FlagSet) {
 		"`FILE` or directory with the service's files, which is sent to the server; -: standard input")
 	f.StringVar(&d.sha256, "sha256", "", "expected SHA-256 `CHECKSUM` of the file at --url or --upload")
 	d.env.declare(f, "e")
-	f.StringVar(&d.user, "user", "", "`USER` to run as, with an optional :GROUP; if unset, the image's, or an unprivileged one")
+	f.StringVar(&d.user, "user", "",
+		"`USER` to run as, with an optional :GROUP; if unset, the image's, or an unprivileged one")
 	f.StringVar(&d.dir, "dir", "",
 		"absolute `PATH` of the working directory in the instance; if unset, the directory of the service's files")
 	f.StringVar(&d.restart, "restart", "",
@@ -232,7 +233,8 @@ func (d *deployFlags) declare(f *pflag.FlagSet) {
 		"also restart the service when a health check stays CRITICAL, within --restart-attempts")
 	f.DurationVar(&d.drain, "drain-for", 0,
 		"time that the service continues to run after its entries were removed, before it is stopped; if unset, 5s")
-	f.StringVar(&d.stopSignal, "stop-signal", "", "`SIGNAL` that asks the service to end; if unset, the image's, or TERM")
+	f.StringVar(&d.stopSignal, "stop-signal", "",
+		"`SIGNAL` that asks the service to end; if unset, the image's, or TERM")
 	f.BoolVar(&d.skipImageCheck, "skip-image-check", false, "ignore the health check of the image")
 	d.exposeFlags.declare(f)
 }

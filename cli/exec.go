@@ -159,7 +159,8 @@ func (a *app) execEnded(ctx context.Context, command string, exited muster.ExecE
 		return err
 	case exited.Failure != "":
 		a.say("%s could not be run: %s", oneLine(command), oneLine(exited.Failure))
-		if strings.Contains(exited.Failure, "there is no program") && !strings.Contains(exited.Failure, "muster-tools") {
+		missing := strings.Contains(exited.Failure, "there is no program")
+		if missing && !strings.Contains(exited.Failure, "muster-tools") {
 			a.say("muster exec --tools brings a shell and common programs")
 		}
 		if exited.Code == exitOK {

@@ -53,7 +53,8 @@ func (a *app) imageBuildCommand() *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&b.name, "as", "", "`NAME` of the image on the server; if unset, that of the directory")
 	f.StringVarP(&b.file, "file", "f", "", "`FILE` with the instructions; if unset, Dockerfile in the directory")
-	f.StringVar(&b.builder, "builder", "", "`PROGRAM` to build with: docker, podman or buildah; if unset, the first found")
+	f.StringVar(&b.builder, "builder", "",
+		"`PROGRAM` to build with: docker, podman or buildah; if unset, the first found")
 	return c
 }
 
@@ -85,7 +86,7 @@ func (b *imageBuild) prepare(dir string) (err error) {
 		listed(builders, "or"), distro.Install("buildah"))
 }
 
-// commands returns the arguments that build the image, and those that save it to a file.
+// commands returns the arguments for building the image, and for saving it to a file.
 func (b *imageBuild) commands(archive string) (build, save []string) {
 	tag := fmt.Sprintf("localhost/muster-build:%.8x", sha256.Sum256([]byte(b.name)))
 	build, save = []string{"build", "--tag", tag}, []string{"save", "--output", archive, tag}

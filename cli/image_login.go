@@ -137,7 +137,7 @@ func (a *app) prompt(ctx context.Context, question string, echo bool) (string, e
 	return strings.TrimRight(line, "\r\n"), nil
 }
 
-// loginAll stores logins. One that its registry refuses does not keep the others from being stored.
+// loginAll stores logins. If a registry refuses its login, the others are still stored.
 func (a *app) loginAll(ctx context.Context, logins []muster.RegistryLogin) error {
 	api, err := a.connect()
 	if err != nil {

@@ -113,7 +113,9 @@ func detail(err error, key string) string {
 
 // withImage makes a call that launches an instance. If the server is still pulling the image, it shows that pull to its
 // end and calls again.
-func withImage[T any](ctx context.Context, a *app, api *client.Client, image string, call func() (T, error)) (T, error) {
+func withImage[T any](
+	ctx context.Context, a *app, api *client.Client, image string, call func() (T, error),
+) (T, error) {
 	result, err := call()
 	id := detail(err, "pulling")
 	if id == "" {

@@ -70,7 +70,8 @@ func (a *app) launchCommand() *cobra.Command {
 	f := c.Flags()
 	l.instance.declare(f)
 	f.StringVar(&l.name, "name", "", "`NAME` of the instance; if unset, its id")
-	f.StringVar(&l.instance.image, "image", muster.DefaultImage, "`IMAGE` to run: a name, or a reference such as nginx:1.27")
+	f.StringVar(&l.instance.image, "image", muster.DefaultImage,
+		"`IMAGE` to run: a name, or a reference such as nginx:1.27")
 	l.env.declare(f, "")
 	f.StringVarP(&l.file, "file", "f", "", "`FILE` with the whole description, as YAML; -: standard input")
 	f.DurationVar(&l.queueTimeout, "queue-timeout", 0, "with --queue: maximum time to wait for a node")

@@ -34,6 +34,7 @@ func (w *answer) itsImage(ctx context.Context, api *client.Client, id muster.Ins
 			image.Name, shortDigest(image.Digest), runs)
 		w.advise("to update, deploy or launch it again")
 	case err == nil && tag.Problem != "":
-		w.because("it is unknown whether the tag of its image has moved; restarts do not depend on that: %s", tag.Problem)
+		w.because("it is unknown whether the tag of its image has moved; restarts do not depend on that: %s",
+			tag.Problem)
 	}
 }

@@ -44,7 +44,8 @@ func (c *Client) ImageTag(ctx context.Context, name string) (*muster.ImageTag, e
 
 // StoredLayers returns those of the digests whose layers the server has.
 func (c *Client) StoredLayers(ctx context.Context, digests []string) ([]string, error) {
-	answer, err := repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.StoredLayersResponse, error) {
+	type response = operations.StoredLayersResponse
+	answer, err := repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*response, error) {
 		return operations.StoredLayers(ctx, api, digests)
 	})
 	if err != nil {

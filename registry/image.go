@@ -8,7 +8,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// Image returns the server's image of that name, else the one that was pulled from that reference, else nil.
+// Image returns the server's image of that name, else the image pulled from that reference, else nil.
 func (r *Registry) Image(name string) *muster.Image { return r.namedImage(r.View(), name) }
 
 func (r *Registry) namedImage(v View, name string) *muster.Image {
@@ -47,7 +47,8 @@ func (r *Registry) StoredLayers(ctx context.Context, digests []string) ([]string
 		return nil, err
 	}
 	if len(digests) > muster.MaxReported {
-		return nil, muster.InvalidField("digests", "there are %d, at most %d are allowed", len(digests), muster.MaxReported)
+		return nil, muster.InvalidField("digests",
+			"there are %d, at most %d are allowed", len(digests), muster.MaxReported)
 	}
 	return r.ImageSource.HasLayers(digests), nil
 }

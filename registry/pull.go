@@ -90,7 +90,9 @@ func (r *Registry) PullImage(ctx context.Context, in muster.PullImageInput) (*mu
 }
 
 // pullImage is PullImage. A caller that cannot keep the id gets the error of a pull that no caller has fetched.
-func (r *Registry) pullImage(ctx context.Context, in muster.PullImageInput, noID bool) (*muster.ImagePull, int64, error) {
+func (r *Registry) pullImage(
+	ctx context.Context, in muster.PullImageInput, noID bool,
+) (*muster.ImagePull, int64, error) {
 	if err := cmp.Or(in.Validate(), r.mayPull(ctx)); err != nil {
 		return nil, 0, err
 	}
@@ -145,7 +147,8 @@ func (r *Registry) joinPull(ctx context.Context, name string, ref imageref.Ref, 
 	if running >= maxPulls {
 		return nil, muster.Errorf(muster.Unavailable, "the server is pulling %d other images: try again", running)
 	}
-	job := &pull{name: name, done: make(chan struct{}), state: muster.ImagePull{ID: rand.Text(), Reference: ref.String()}}
+	job := &pull{name: name, done: make(chan struct{})}
+	job.state = muster.ImagePull{ID: rand.Text(), Reference: ref.String()}
 	by := muster.PrincipalOf(ctx)
 	by.Action, by.Target = "pullImage", name
 	r.pulls.jobs[job.state.ID] = job
@@ -187,7 +190,7 @@ func (r *Registry) runPull(ctx context.Context, job *pull, ref imageref.Ref) {
 	job.state.Image, job.revision, job.err, job.ended = image, revision, err, time.Now()
 }
 
-// ofRegistry marks an error as one that concerns a registry, and not the connection to this server.
+// ofRegistry marks an error as concerning a registry, and not the connection to this server.
 func ofRegistry(err error, host string) error {
 	known, ok := errors.AsType[*muster.Error](err)
 	if !ok {

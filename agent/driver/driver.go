@@ -54,7 +54,7 @@ type Spec struct {
 	Entrypoint []string `json:"entrypoint,omitempty"`
 	// Idle keeps the entrypoint of an OCI image from running, unless it boots a system.
 	Idle bool `json:"idle,omitempty"`
-	// Capabilities lists capabilities in addition to those that its image gets.
+	// Capabilities lists the capabilities to add.
 	Capabilities []string `json:"capabilities,omitempty"`
 }
 

@@ -107,7 +107,8 @@ func (p *Puller) link(dir string, layers []muster.ImageLayer) error {
 		os.MkdirAll(filepath.Join(p.o.Store.pulled(), layersDir), 0o700))
 	err = errors.Join(err, os.Mkdir(filepath.Join(dir, layeredName), 0o700))
 	for n := 0; n < len(layers) && err == nil; n++ {
-		err = os.Symlink(filepath.Join("..", "..", layersDir, hexOf(layers[n].Digest)), filepath.Join(tree, strconv.Itoa(n)))
+		target := filepath.Join("..", "..", layersDir, hexOf(layers[n].Digest))
+		err = os.Symlink(target, filepath.Join(tree, strconv.Itoa(n)))
 	}
 	return err
 }
@@ -174,7 +175,8 @@ func (p *Puller) unpackLayer(ctx context.Context, part *os.File, digest string, 
 	limits := p.o.Limits
 	limits.Size = packed
 	made, err := archive.UnpackLayer(ctx, tmp, io.NewSectionReader(part, 0, 1<<62), limits)
-	if refused, ok := errors.AsType[*archive.Refused](err); ok && !refused.Large || err == nil && made.Digest != digest {
+	refused, ok := errors.AsType[*archive.Refused](err)
+	if ok && !refused.Large || err == nil && made.Digest != digest {
 		return &mismatch{fmt.Sprintf("a layer is damaged on the server: delete images/%s.layer in its data directory, "+
 			"and pull or import the image again", hexOf(digest))}
 	}

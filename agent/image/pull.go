@@ -188,7 +188,8 @@ func (p *Puller) fetch(ctx context.Context, path, digest string, use func(*os.Fi
 		if _, wrong := errors.AsType[*mismatch](err); !wrong || !resumed || try == freshTries || ctx.Err() != nil {
 			return err
 		}
-		p.o.Logger.Warn("the partial download of an image was damaged; downloading it again", "digest", digest, "err", err)
+		p.o.Logger.Warn("the partial download of an image was damaged; downloading it again",
+			"digest", digest, "err", err)
 	}
 }
 

@@ -32,8 +32,8 @@ type Image struct {
 	Source string `json:"source"`
 	// Created is when the image was made; zero: an operator added it.
 	Created time.Time `json:"created"`
-	// OCI describes an OCI image; nil: the image is a file tree. Path then has links to its layers, and Lower lists these
-	// as the option lowerdir of overlayfs.
+	// OCI describes an OCI image; nil: the image is a file tree. Path then has links to its layers, and Lower lists
+	// these as the option lowerdir of overlayfs.
 	OCI   *muster.ImagePlatform `json:"oci,omitempty"`
 	Lower string                `json:"lower,omitempty"`
 }

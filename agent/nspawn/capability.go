@@ -7,7 +7,7 @@ import (
 	"github.com/muster-cloud/muster"
 )
 
-// planCapabilities records which capabilities a machine gets. It refuses one that the node drops.
+// planCapabilities records which capabilities a machine gets. It refuses to add a dropped capability.
 func (d *Driver) planCapabilities(r *record) error {
 	added, _ := muster.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
 	if refused := added & d.opts.DropCapabilities; refused != 0 {

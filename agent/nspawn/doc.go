@@ -28,8 +28,8 @@
 // namespaces and limits of the machine, and no privilege that the machine's process 1 lacks. Decision record 0015 has
 // the reasons.
 //
-// Process 1 of a machine from an OCI image is muster-init, unless the image boots. It starts the entrypoint, services and
-// commands for their supervisors, and has Docker's default capabilities; see package pid1 and decision record 0049.
+// Process 1 of a machine from an OCI image is muster-init, unless the image boots. It starts the entrypoint, services
+// and commands for their supervisors, and has Docker's default capabilities; see decision record 0049.
 //
 // Not guaranteed: a limit on what a payload writes to a volume, or to a disk without a limit; name servers, if machines
 // can reach none of the host's; user namespaces. Root inside a machine is root outside, without the capabilities that

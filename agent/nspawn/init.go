@@ -77,7 +77,8 @@ func openSocket(path string, flags int, open func(fd int, at unix.Sockaddr) erro
 	if err != nil {
 		return nil, fmt.Errorf("create a socket: %w", err)
 	}
-	if err := open(fd, &unix.SockaddrUnix{Name: descriptorPath(int(dir.Fd())) + "/" + filepath.Base(path)}); err != nil {
+	short := descriptorPath(int(dir.Fd())) + "/" + filepath.Base(path)
+	if err := open(fd, &unix.SockaddrUnix{Name: short}); err != nil {
 		return nil, errors.Join(&fs.PathError{Op: "open", Path: path, Err: err}, unix.Close(fd))
 	}
 	return os.NewFile(uintptr(fd), path), nil

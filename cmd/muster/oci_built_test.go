@@ -174,7 +174,7 @@ func (h *harboured) smallImages(t *testing.T) {
 		instructions, want string
 	}{
 		"scratch":    {[]string{"gcc", "-static"}, "", "hello from 0:0 in /,"},
-		"distroless": {[]string{"gcc"}, "USER nonroot\nWORKDIR /home/nonroot\n", "hello from 65532:65532 in /home/nonroot,"},
+		"distroless": {[]string{"gcc"}, "USER nonroot\nWORKDIR /srv/nonroot\n", "hello from 65532:65532 in /srv/nonroot,"},
 		"musl":       {[]string{"musl-gcc"}, "USER 1001\n", "hello from 1001:0 in /,"},
 	} {
 		dir := filepath.Join(t.TempDir(), name)
@@ -190,7 +190,7 @@ func (h *harboured) smallImages(t *testing.T) {
 		}
 		if name == "distroless" {
 			check(t, os.MkdirAll(dir+"/root/etc", 0o755))
-			check(t, os.WriteFile(dir+"/root/etc/passwd", []byte("nonroot:x:65532:65532::/home/nonroot:/no\n"), 0o644))
+			check(t, os.WriteFile(dir+"/root/etc/passwd", []byte("nonroot:x:65532:65532::/srv/nonroot:/no\n"), 0o644))
 		}
 		text := "FROM scratch\nCOPY root /\n" + c.instructions + `ENTRYPOINT ["/probe"]` + "\n"
 		check(t, os.WriteFile(dir+"/Dockerfile", []byte(text), 0o644))

@@ -49,7 +49,7 @@ func (h *harboured) whiteouts(t *testing.T) {
 func (h *harboured) overrides(t *testing.T) {
 	script := "#!/bin/sh\necho \"$0 $*|$(id)|$PWD|$GREETING|$HOME\"\nexec sleep 1000000\n"
 	image := h.shell(ocitest.Layer(t, ocitest.File("opt/bin/first", script), ocitest.File("opt/bin/second", script),
-		ocitest.File("etc/passwd", "app:x:1000:1000::/home/app:/bin/sh\n"),
+		ocitest.File("etc/passwd", "app:x:1000:1000::/srv/app:/bin/sh\n"),
 		ocitest.File("etc/group", "app:x:1000:\nstaff:x:50:app\n")))
 	image.Config = map[string]any{
 		"Entrypoint": []string{"first"}, "Cmd": []string{"default"}, "User": "app", "WorkingDir": "/work/new",
@@ -59,10 +59,10 @@ func (h *harboured) overrides(t *testing.T) {
 	h.push("configured", image)
 	const app = "|uid=1000(app) gid=1000(app) groups=50(staff),1000(app)|/work/new|"
 	for want, args := range map[string][]string{
-		"first default" + app + "image|/home/app": nil,
-		"first mine" + app + "flag":               {"--env", "GREETING=flag", "--", "mine"},
-		"second " + app:                           {"--entrypoint", "second"},
-		"second x" + app:                          {"--entrypoint", "", "--", "second", "x"},
+		"first default" + app + "image|/srv/app": nil,
+		"first mine" + app + "flag":              {"--env", "GREETING=flag", "--", "mine"},
+		"second " + app:                          {"--entrypoint", "second"},
+		"second x" + app:                         {"--entrypoint", "", "--", "second", "x"},
 	} {
 		i, s := h.start("configured", args...), h.deploy("app", "configured", append([]string{"--skip-image-check"}, args...)...)
 		says(t, h.logs(i.ID, "uid="), want)

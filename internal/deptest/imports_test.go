@@ -215,9 +215,9 @@ func reach(p *packages.Package) map[string][]string {
 
 func TestImports_RootIsStandardLibraryOnly(t *testing.T) {
 	ours := load(t)
-	for _, name := range []string{".", "internal/units"} {
+	for _, name := range []string{".", "internal/units", "internal/imageref"} {
 		for path, imported := range ours[name].Imports {
-			if imported.Module != nil && relative(path) != "internal/units" {
+			if imported.Module != nil && relative(path) != "internal/units" && relative(path) != "internal/imageref" {
 				t.Errorf("%s imports %s, but whoever imports the vocabulary must get nothing else", name, path)
 			}
 		}

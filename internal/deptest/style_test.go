@@ -121,6 +121,9 @@ func TestStyle_ThreadsAreLockedInOnePlace(t *testing.T) {
 			seen++
 			return
 		}
+		if strings.HasPrefix(path, "internal/pid1/init/") { // a separate program, which enters no namespace
+			return
+		}
 		t.Errorf("%s locks a thread: use internal/thread, which keeps the main thread out of other namespaces", path)
 	})
 	if seen == 0 {

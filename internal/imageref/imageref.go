@@ -3,13 +3,10 @@
 package imageref
 
 import (
-	_ "crypto/sha256" // digests are valid only if their algorithm is linked
 	"errors"
 	"fmt"
 	"regexp"
 	"strings"
-
-	"github.com/distribution/reference"
 )
 
 // MaxBytes is the maximum length of a reference.
@@ -38,42 +35,55 @@ func Parse(text string) (Ref, error) {
 	return ref, fmt.Errorf("%.300q is not an image: %w; use a name or [REGISTRY/]REPOSITORY[:TAG][@DIGEST]", text, err)
 }
 
-func parse(text string) (Ref, error) {
-	named, err := reference.ParseNormalizedNamed(text)
-	if err != nil {
+func parse(text string) (ref Ref, err error) {
+	if len(text) > MaxBytes || bareID.MatchString(text) {
 		return Ref{}, problem(text)
 	}
-	named = reference.TagNameOnly(named)
-	ref := Ref{Registry: strings.ToLower(reference.Domain(named)), Repository: reference.Path(named)}
-	if ref.Registry == DockerHub {
-		ref.Repository = reference.FamiliarName(named)
-		if !strings.HasPrefix(text, DockerHub+"/") && !strings.HasPrefix(text, "index."+DockerHub+"/") {
-			ref.Registry = ""
-		}
+	rest := text
+	if first, below, ok := strings.Cut(text, "/"); ok && (strings.ContainsAny(first, ".:") || first == "localhost") {
+		ref.Registry, rest = strings.ToLower(first), below
 	}
-	if tagged, ok := named.(reference.Tagged); ok {
-		ref.Tag = tagged.Tag()
+	parts := repository.FindStringSubmatch(rest)
+	if parts == nil || ref.Registry != "" && !registryHost.MatchString(ref.Registry) {
+		return Ref{}, problem(text)
 	}
-	if pinned, ok := named.(reference.Digested); ok {
-		if ref.Digest = pinned.Digest().String(); !strings.HasPrefix(ref.Digest, "sha256:") {
-			return Ref{}, errDigest
-		}
+	if ref.Repository, ref.Tag, ref.Digest = parts[1], parts[2], parts[3]; ref.Tag == "" && ref.Digest == "" {
+		ref.Tag = "latest"
 	}
-	if len(ref.String()) > MaxBytes || len(text) > MaxBytes {
+	if ref.Registry == "index."+DockerHub {
+		ref.Registry = DockerHub
+	}
+	name, official := strings.CutPrefix(ref.Repository, "library/")
+	if official && (ref.Registry == "" || ref.Registry == DockerHub) && !strings.Contains(name, "/") {
+		ref.Repository = name
+	}
+	if len(ref.String()) > MaxBytes {
 		return Ref{}, errLong
 	}
 	return ref, nil
 }
 
+// The grammar of the OCI distribution specification. It is written out because the root package, which validates
+// references, imports only the standard library.
+const (
+	component = `[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*`
+	label     = `[a-z0-9](?:[a-z0-9-]*[a-z0-9])?`
+)
+
 var (
+	registryHost = regexp.MustCompile(`^(?:` + label + `(?:\.` + label + `)*|\[[0-9a-f:]+\])(?::[0-9]+)?$`)
+	repository   = regexp.MustCompile(
+		`^(` + component + `(?:/` + component + `)*)(?::(\w[\w.-]{0,127}))?(?:@(sha256:[0-9a-f]{64}))?$`)
+
 	errDigest = errors.New("a digest is @sha256: and 64 hex digits")
 	errLong   = fmt.Errorf("it has more than %d bytes", MaxBytes)
 
-	scheme     = regexp.MustCompile(`^[a-z]+://`)
-	hubPage    = regexp.MustCompile(`^hub\.docker\.com/[_r]/`)
-	bareDigest = regexp.MustCompile(`[:@](?:sha256[:@-])?([0-9a-f]{64})$`)
-	separators = regexp.MustCompile(`\s*([:/@])[\s:/]*`)
-	bareID     = regexp.MustCompile(`^[0-9a-f]{64}$`)
+	scheme      = regexp.MustCompile(`^[a-z]+://`)
+	hubPage     = regexp.MustCompile(`^hub\.docker\.com/[_r]/`)
+	bareDigest  = regexp.MustCompile(`[:@](?:sha256[:@-])?([0-9a-f]{64})$`)
+	separators  = regexp.MustCompile(`\s*([:/@])[\s:/]*`)
+	digestAtEnd = regexp.MustCompile(`@sha256:[0-9a-f]{64}$`)
+	bareID      = regexp.MustCompile(`^[0-9a-f]{64}$`)
 )
 
 // problem says what is wrong with a text that does not parse.
@@ -89,13 +99,12 @@ func problem(text string) error {
 		return errors.New("it contains white space")
 	case bareID.MatchString(text):
 		return errors.New("it is a digest without a repository")
-	case strings.Contains(text, "@"):
-		if _, err := reference.ParseNormalizedNamed(text[:strings.Index(text, "@")]); err == nil {
-			return errDigest
+	case strings.Contains(text, "@") && !digestAtEnd.MatchString(text):
+		return errDigest
+	case text != strings.ToLower(text):
+		if _, err := parse(strings.ToLower(text)); err == nil {
+			return errors.New("a repository has only lower-case letters")
 		}
-	}
-	if _, err := reference.ParseNormalizedNamed(strings.ToLower(text)); err == nil {
-		return errors.New("a repository has only lower-case letters")
 	}
 	return errors.New("it has a character that is not allowed there")
 }

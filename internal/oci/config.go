@@ -88,7 +88,7 @@ func validate(c *muster.ImageConfig) error {
 	return err
 }
 
-// words returns a command. Builders write [""] for one that was reset.
+// words returns a command. Builders write [""] to reset it.
 func words(command []string) []string {
 	if len(command) == 0 || len(command) == 1 && command[0] == "" {
 		return []string{}

@@ -212,7 +212,8 @@ func (r *resolver) add(config []byte, blobs []Blob) error {
 			r.name, len(blobs), muster.MaxLayers)
 	}
 	if len(blobs) != len(c.RootFS.DiffIDs) {
-		return r.invalid("is damaged: it has %d layers, and its configuration names %d", len(blobs), len(c.RootFS.DiffIDs))
+		return r.invalid("is damaged: it has %d layers, and its configuration names %d",
+			len(blobs), len(c.RootFS.DiffIDs))
 	}
 	p, err := c.convert()
 	if err != nil {

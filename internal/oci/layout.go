@@ -80,7 +80,7 @@ func (l Layout) indexed(ctx context.Context, r *resolver) (*Image, error) {
 			platforms[*m.Platform] = true
 		}
 	}
-	if len(digests) == 1 { // its digest is the one that a registry has too
+	if len(digests) == 1 { // a registry has the same digest for it
 		for digest := range digests {
 			if root, err = r.verified(ctx, "manifests", digest); err != nil {
 				return nil, err

@@ -74,7 +74,8 @@ func (r *Repository) authenticate(ctx context.Context) error {
 	}
 	who := authn.Anonymous
 	if l := r.login; l.Username != "" || l.IdentityToken != "" {
-		who = authn.FromConfig(authn.AuthConfig{Username: l.Username, Password: l.Password, IdentityToken: l.IdentityToken})
+		secret := authn.AuthConfig{Username: l.Username, Password: l.Password, IdentityToken: l.IdentityToken}
+		who = authn.FromConfig(secret)
 	}
 	var scopes []string
 	if r.ref.Repository != "" {

@@ -71,8 +71,8 @@ func (r *Repository) refusal(refused *transport.Error) error {
 		refused.Request.URL.Path != "/v2/":
 		return muster.Errorf(muster.NotFound, "the registry %s lacks a part of %s: push the image again", host, r.ref)
 	case status == http.StatusTooManyRequests:
-		return muster.Errorf(muster.Unavailable, "the registry %s limits the rate of pulls: try again later, or log in "+
-			"with muster image login %s --username USER", host, host)
+		return muster.Errorf(muster.Unavailable, "the registry %s limits the rate of pulls: try again later, or "+
+			"log in with muster image login %s --username USER", host, host)
 	case status >= http.StatusInternalServerError || status == http.StatusRequestTimeout:
 		return muster.Errorf(muster.Unavailable, "the registry %s failed with the HTTP status %d", host, status)
 	}

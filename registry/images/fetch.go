@@ -108,7 +108,7 @@ func (a *adding) more(ctx context.Context, part *os.File, digest string, blob oc
 	silence := time.AfterFunc(stall, cancel)
 	defer silence.Stop()
 	to, buffer := &roomy{to: part, reserve: a.o.Reserve}, make([]byte, 256<<10)
-	for err == nil && size <= blob.Size { // checkBlob refuses one that is longer
+	for err == nil && size <= blob.Size { // checkBlob refuses a longer blob
 		n, ended := body.Read(buffer)
 		silence.Reset(stall)
 		n, err = to.Write(buffer[:n])

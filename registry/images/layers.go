@@ -157,7 +157,9 @@ func (a *adding) checkLimits() error {
 			if !ok {
 				known.Size = p.Blobs[n].Size
 			}
-			sum.Size, sum.Unpacked, sum.Entries = sum.Size+known.Size, sum.Unpacked+known.Unpacked, sum.Entries+known.Entries
+			sum.Size += known.Size
+			sum.Unpacked += known.Unpacked
+			sum.Entries += known.Entries
 		}
 		if err := a.o.Limits.CheckSum(sum.Size, sum.Unpacked, sum.Entries); err != nil {
 			return err

@@ -9,7 +9,7 @@ import (
 	"github.com/muster-cloud/muster"
 )
 
-// loadManifests reads the manifests of all OCI images. One that is damaged is nil.
+// loadManifests reads the manifests of all OCI images. A damaged manifest is nil.
 func (s *Store) loadManifests() error {
 	entries, err := os.ReadDir(s.o.Dir)
 	for _, entry := range entries {

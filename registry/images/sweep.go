@@ -39,7 +39,7 @@ func (s *Store) Sweep(needed func() map[string]bool) (removed []string, err erro
 
 func (s *Store) sweepLayersLocked(entries []os.DirEntry) error {
 	for _, m := range s.manifests {
-		if m == nil { // damaged, so any layer may be one of its own
+		if m == nil { // damaged, so its layers are unknown
 			return nil
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/muster-cloud/muster/internal/pid1"
 )
 
-// reap collects all processes that have ended, and reports those that a supervisor has started.
+// reap collects all processes that have ended, and tells their supervisors.
 func (s *server) reap() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

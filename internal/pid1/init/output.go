@@ -46,7 +46,7 @@ func (o *output) copy(fd int) {
 	}
 }
 
-// write drops what a full disk refuses, so that the process goes on.
+// write drops what a full disk refuses, so that the process continues.
 func (o *output) write(b []byte) {
 	for len(b) > 0 {
 		n, err := syscall.Write(o.log, b)

@@ -110,7 +110,7 @@ func (c *cluster) calm() {
 	}
 	pass(time.Minute) // for what is still on its way
 	c.welcomeBack()
-	pass(5 * time.Minute)
+	pass(10 * time.Minute) // longer than an agent stays down: what it finds on its return needs a decision too
 	c.decide()
 	pass(7 * time.Minute)
 }

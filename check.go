@@ -140,7 +140,7 @@ func (c *Check) validateTimes(prefix string) error {
 	case d.Interval < MinCheckInterval || d.Interval > MaxCheckInterval:
 		return InvalidField(prefix+".interval", "%s is not between %s and %s",
 			d.Interval, MinCheckInterval, MaxCheckInterval)
-	case d.Timeout <= 0 || d.Timeout > d.Interval:
+	case d.Timeout <= 0 || d.Timeout > d.Interval && (c.Kind != HealthCheck || d.Timeout > MaxCheckInterval):
 		return InvalidField(prefix+".timeout", "%s is not above 0s and at most the interval, %s", d.Timeout, d.Interval)
 	case d.Tries > MaxCheckTries || c.Tries < 0:
 		return InvalidField(prefix+".tries", "%d is not between 1 and %d", c.Tries, MaxCheckTries)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -54,15 +55,12 @@ func checkEntrypoint(words []string) error {
 }
 
 // ImageVolume returns the name of the volume for a VOLUME of an image, such as db-var-lib-data. owner is the name of
-// the instance. copies above 1 distinguish instances of the same name.
-func ImageVolume(owner, path string, copies int) string {
+// the instance.
+func ImageVolume(owner, path string) string {
 	name := owner + "-" + strings.Trim(notInName.ReplaceAllString(path, "-"), "-")
-	if copies > 1 {
-		name += fmt.Sprintf("-%d", copies)
-	}
 	// Two paths must not get the same name, as /a-b and /a/b would.
 	if len(name) > MaxNameBytes || !plainPath.MatchString(path) {
-		sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%s\x00%d", owner, path, copies))
+		sum := sha256.Sum256([]byte(owner + "\x00" + path))
 		name = fmt.Sprintf("%s-%x", strings.TrimRight(name[:min(len(name), MaxNameBytes-9)], "-"), sum[:4])
 	}
 	return name
@@ -73,13 +71,14 @@ var (
 	plainPath = regexp.MustCompile(`^(/[A-Za-z0-9]+)+$`)
 )
 
-// Unmounted returns the volumes of the image that are in none of the mounts.
+// Unmounted returns the volumes of the image that are in none of the mounts, without those for runtime files.
 func (c *ImageConfig) Unmounted(mounts []VolumeMount) []string {
 	var paths []string
 	for _, p := range c.Volumes {
 		mounted := slices.ContainsFunc(mounts, func(m VolumeMount) bool { return Within(p, m.Path) })
 		nested := slices.ContainsFunc(c.Volumes, func(dir string) bool { return dir != p && Within(p, dir) })
-		if !mounted && !nested && CheckVolumeMounts("volumes", []VolumeMount{{Name: "v", Path: p}}) == nil {
+		valid := CheckVolumeMounts("volumes", []VolumeMount{{Name: "v", Path: p}}) == nil && !Within(p, "/var/run")
+		if !mounted && !nested && valid {
 			paths = append(paths, p)
 		}
 	}
@@ -104,7 +103,9 @@ func (in *DeployServiceInput) WithImage(image *Image) (DeployServiceInput, error
 	out := *in
 	switch {
 	case image != nil && image.OCI != nil && !image.Boot && in.DeployURL == "":
-		out.runImage(&image.OCI.Config)
+		if out.runImage(&image.OCI.Config); len(out.Command) == 0 {
+			return out, InvalidField("command", "the image %s has no command; say what to run", image.Name)
+		}
 	case len(in.Entrypoint) > 0:
 		return out, InvalidField("entrypoint",
 			"it replaces the entrypoint of an OCI image, and this service runs none; give the whole command instead")
@@ -116,6 +117,9 @@ func (in *DeployServiceInput) runImage(c *ImageConfig) {
 	in.Command, in.Entrypoint = c.Run(in.Entrypoint, in.Command), nil
 	in.User, in.Dir = cmp.Or(in.User, c.User, "0"), cmp.Or(in.Dir, c.Dir)
 	in.StopSignal = cmp.Or(in.StopSignal, c.StopSignal, "SIGTERM")
+	if port, err := strconv.ParseUint(in.Env["PORT"], 10, 16); err == nil && in.Port == 0 {
+		in.Port = int(port)
+	}
 	fits := func(p ImagePort) bool { return in.Publish == nil || in.Publish.Protocol == p.Protocol }
 	if i := slices.IndexFunc(c.Ports, fits); i >= 0 && in.Port == 0 {
 		in.Port = c.Ports[i].Port

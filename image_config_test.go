@@ -22,7 +22,7 @@ func TestImageVolume_DiffersForEachPath(t *testing.T) {
 	long, seen := strings.Repeat("a", muster.MaxNameBytes), map[string]bool{}
 	for _, owner := range []string{"db", long} {
 		for _, path := range []string{"/a/b", "/a-b", "/a_b", "/a/b/2", "/ü", "/ö"} {
-			name := muster.ImageVolume(owner, path, 1)
+			name := muster.ImageVolume(owner, path)
 			if err := muster.CheckName("name", name); err != nil || seen[name] {
 				t.Errorf("%s: %s, %v", path, name, err)
 			}

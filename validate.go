@@ -89,8 +89,8 @@ func CheckMap(field string, m Map) error {
 	return nil
 }
 
-// variable matches names of environment variables that shells and systemd-nspawn accept.
-var variable = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+// variable matches names of environment variables that shells accept, and names with dots such as discovery.type.
+var variable = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z0-9_-]+)*$`)
 
 func checkEnv(env Map) error {
 	if len(env) > MaxMapEntries {

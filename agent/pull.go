@@ -113,6 +113,13 @@ func (a *Agent) retire(machines []driver.Status) (remove func() error) {
 	if !known {
 		return nothing
 	}
+	if counter, ok := a.o.Images.(interface{ Removed() int64 }); ok {
+		defer func(before int64) {
+			if counter.Removed() != before {
+				a.reportDue.raise()
+			}
+		}(counter.Removed())
+	}
 	remove, err := a.o.Images.Retire(used)
 	if err != nil {
 		a.o.Logger.Warn("an unused image could not be removed", "node", a.o.ID, "err", err)

@@ -102,7 +102,7 @@ func (r *reader) addToLayer(h *tar.Header) (*tar.Header, error) {
 			kind = tar.TypeLink
 		}
 	}
-	r.layer.replaces = there == tar.TypeReg || there == tar.TypeLink || there == tar.TypeSymlink
+	r.layer.replaces = there == tar.TypeReg || there == tar.TypeSymlink
 	if r.layer.replaces || isDevice(there) || there == tar.TypeDir && kind == tar.TypeDir {
 		delete(r.tree, name)
 		delete(r.links, name)
@@ -117,13 +117,16 @@ func (r *reader) addToLayer(h *tar.Header) (*tar.Header, error) {
 // addEntry accepts symbolic links that climb above the root. In an instance, they end at its root.
 func (r *reader) addEntry(h *tar.Header) (*tar.Header, error) {
 	target := h.Linkname
-	if h.Typeflag != tar.TypeSymlink || target == "" {
-		return r.tree.add(h)
+	if h.Typeflag == tar.TypeSymlink && target != "" {
+		h.Linkname = "/" + target
 	}
-	h.Linkname = "/" + target
 	entry, err := r.tree.add(h)
-	if entry != nil {
+	switch {
+	case entry == nil:
+	case h.Typeflag == tar.TypeSymlink:
 		entry.Linkname = target
+	case h.Typeflag == tar.TypeLink:
+		r.tree[entry.Name] = tar.TypeReg // another hard link may name it
 	}
 	return entry, err
 }

@@ -72,7 +72,7 @@ func (a *app) execCommand() *cobra.Command {
 	f.StringVarP(&e.user, "user", "u", "",
 		"`USER` to run as, with an optional :GROUP; if unset, root or the service's user")
 	f.StringVarP(&e.dir, "dir", "w", "",
-		"absolute `PATH` of the working directory; if unset, / or the service's directory")
+		"absolute `PATH` of the working directory; if unset, that of the service or the image, or /")
 	f.BoolVarP(&e.stdin, "stdin", "i", true, "pass standard input to the command")
 	f.BoolVarP(&e.tty, "tty", "t", false,
 		"give the command a terminal; if unset, it gets one when this command has one")

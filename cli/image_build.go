@@ -77,10 +77,16 @@ func (b *imageBuild) prepare(dir string) (err error) {
 		}
 		builders = []string{b.builder}
 	}
-	for _, b.builder = range builders {
-		if _, err := exec.LookPath(b.builder); err == nil {
-			return nil
-		}
+	found := slices.DeleteFunc(slices.Clone(builders), func(name string) bool {
+		_, err := exec.LookPath(name)
+		return err != nil
+	})
+	if len(found) > 1 && found[0] == "docker" && exec.Command("docker", "version").Run() != nil {
+		found = found[1:] // it has no daemon, or this user may not use it
+	}
+	if len(found) > 0 {
+		b.builder = found[0]
+		return nil
 	}
 	return muster.Errorf(muster.Unavailable, "there is no %s in PATH: install a builder (%s)",
 		listed(builders, "or"), distro.Install("buildah"))

@@ -122,6 +122,7 @@ func withImage[T any](
 		return result, err
 	}
 	if _, err := a.pull(ctx, api, muster.PullImageInput{Reference: image, ID: id}); err != nil {
+		a.say("nothing was launched")
 		return result, err
 	}
 	return call()

@@ -32,8 +32,13 @@ func (a *app) imageShowCommand() *cobra.Command {
 }
 
 func (a *app) printImage(w io.Writer, i *client.Image) {
+	kind := "container image"
+	if i.OCI == nil {
+		kind = "file tree"
+	}
 	shown := []string{
-		"name", i.Name, "digest", i.Digest, "source", i.Source, "imported", i.ImportedAt.Format(time.RFC3339),
+		"name", i.Name, "kind", kind,
+		"digest", i.Digest, "source", i.Source, "imported", i.ImportedAt.Format(time.RFC3339),
 		"size", fmt.Sprintf("%s, of which %s are shared with other images", size(i.Size), size(i.SharedSize)),
 		"unpacked", size(i.UnpackedSize), "boots", yesOrNo(i.Boot),
 	}

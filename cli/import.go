@@ -72,7 +72,7 @@ func (a *app) importImage(ctx context.Context, in imageImport) error {
 	}
 	if in.from != "-" && in.digest == "" {
 		if stored := storedFiles(ctx, api, in.from); len(stored) > 0 {
-			a.say("the server already has %s", counted(len(stored), "layer"))
+			a.say("skipping %s that the server already has", counted(len(stored), "layer"))
 			if body, err = withoutLayers(body, stored); err != nil {
 				return err
 			}
@@ -81,6 +81,12 @@ func (a *app) importImage(ctx context.Context, in imageImport) error {
 	image, err := api.ImportImage(ctx, in.name, in.source, body)
 	if err := errors.Join(err, body.Close()); err != nil {
 		return err
+	}
+	for _, name := range []string{"Dockerfile", "Containerfile", "manifest.json"} {
+		if _, err := os.Stat(filepath.Join(in.from, name)); err == nil && image.OCI == nil {
+			a.say("the directory has a %s, but was imported as a plain file tree; see muster image build, or save "+
+				"the image as an OCI layout", name)
+		}
 	}
 	if listed, err := api.Image(ctx, in.name); err == nil && listed.Digest == image.Digest {
 		image = listed // has the shared size

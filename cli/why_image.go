@@ -28,11 +28,11 @@ func (w *answer) itsImage(ctx context.Context, api *client.Client, id muster.Ins
 		if muster.CheckName("name", image.Name) == nil {
 			pull += " --as " + image.Name
 		}
-		w.advise("to update, run %s, and then deploy or launch it again", pull)
+		w.advise("to update, run %s, remove it with --wait, and deploy or launch it again", pull)
 	case image.Digest != i.ImageDigest:
 		w.because("the image %s has moved on to %s; the instance keeps %s, also when it restarts",
 			image.Name, shortDigest(image.Digest), runs)
-		w.advise("to update, deploy or launch it again")
+		w.advise("to update, remove it with --wait, and deploy or launch it again")
 	case err == nil && tag.Problem != "":
 		w.because("it is unknown whether the tag of its image has moved; restarts do not depend on that: %s",
 			tag.Problem)

@@ -101,6 +101,9 @@ func (w *answer) waits(ctx context.Context, api *client.Client, i *client.Instan
 	}
 	for _, r := range refusals {
 		w.because("node %s cannot run it: %s", r.NodeID, r.Reason)
+		if strings.Contains(r.Reason, "lacks the image") {
+			w.advise("import the image, or pull it: muster image pull REFERENCE --as %s", i.BaseImage)
+		}
 		if strings.Contains(r.Reason, "cordoned") {
 			w.advise("allow new instances on the node: muster node uncordon %s", r.NodeID)
 		}

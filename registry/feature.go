@@ -3,6 +3,7 @@ package registry
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster"
 )
@@ -18,7 +19,7 @@ func featuresOf(i *muster.Instance, services ...*muster.Service) (features []str
 		if s == nil || s.Gone() {
 			continue
 		}
-		if s.StopSignal != "" || slices.ContainsFunc(s.Checks, healthCheck) {
+		if s.StopSignal != "" || slices.ContainsFunc(s.Checks, healthCheck) || slices.ContainsFunc(s.EnvNames, hasDot) {
 			features = append(features, muster.FeatureOCIImages)
 		}
 		if s.Restart.OnCheck {
@@ -34,6 +35,8 @@ func featuresOf(i *muster.Instance, services ...*muster.Service) (features []str
 	}
 	return features
 }
+
+func hasDot(name string) bool { return strings.Contains(name, ".") }
 
 // lacking returns the reason against a node that lacks one of the features, or "".
 func lacking(n *muster.Node, features []string) string {

@@ -107,6 +107,9 @@ func noImage(v View, name string) string {
 	if names = slices.Compact(names); len(names) > 0 {
 		have = strings.Join(names[:min(len(names), 20)], ", ")
 	}
+	if len(names) > 20 {
+		have += ", …"
+	}
 	return fmt.Sprintf("neither a node nor the server has the image %q (available: %s)", name, have)
 }
 
@@ -114,6 +117,10 @@ func noImage(v View, name string) string {
 // the instance and of its service follow from it.
 func (r *Registry) applyImage(v View, i *muster.Instance, in *muster.LaunchInstanceInput) error {
 	image := r.findImage(v, in.Image)
+	if n := slices.IndexFunc(i.EnvNames, hasDot); n >= 0 && (image == nil || image.OCI == nil || image.Boot) {
+		return muster.InvalidField("env", "%q cannot be the name of a variable with this image; "+
+			"use letters, digits and underscores, with no digit first", i.EnvNames[n])
+	}
 	if image == nil || image.OCI == nil {
 		if len(in.Entrypoint) > 0 {
 			return muster.InvalidField("entrypoint",
@@ -138,26 +145,23 @@ func (r *Registry) applyImage(v View, i *muster.Instance, in *muster.LaunchInsta
 }
 
 // imageVolume returns the volume for a VOLUME of an instance's image. An instance gets the volume of its predecessor of
-// the same name, but never that of an instance that still exists.
+// the same name, but only when that is gone: two databases would destroy it.
 func imageVolume(v View, i *muster.Instance, path string) (string, error) {
-	users := map[string]*muster.Instance{}
+	name := muster.ImageVolume(i.Name, path)
 	for other := range v.Instances() {
-		for _, m := range other.Volumes {
-			if other.Status != muster.Terminated {
-				users[m.Name] = other
-			}
-		}
-	}
-	for copies := 1; ; copies++ {
-		name := muster.ImageVolume(i.Name, path, copies)
-		switch user := users[name]; {
-		case user == nil:
-			return name, nil
-		case user.Status == muster.Terminating || endsWith(v, user.ID):
+		uses := slices.ContainsFunc(other.Volumes, func(m muster.VolumeMount) bool { return m.Name == name })
+		switch {
+		case !uses || other.Status == muster.Terminated:
+		case other.Status == muster.Terminating || endsWith(v, other.ID):
 			return "", muster.Errorf(muster.Conflict, "the volume %s still belongs to instance %s, which is being "+
-				"removed: try again when it is TERMINATED, to continue with its data", name, user.ID)
+				"removed: try again when it is TERMINATED, to continue with its data", name, other.ID)
+		default:
+			return "", muster.Errorf(muster.Conflict, "the image keeps %s in the volume %s, which instance %s uses: "+
+				"to continue with its data, remove that first; for a second copy, choose another name",
+				path, name, other.ID)
 		}
 	}
+	return name, nil
 }
 
 // pinned returns the digest and the architectures of the image that an instance gets when it is placed. The digest is

@@ -73,11 +73,13 @@ func TestLaunch_NeverSharesTheVolumeOfAnImage(t *testing.T) {
 	w.joinAs(t, "pc", muster.FeatureOCIImages, "arch-amd64")
 	w.putOCI(t, "db", "1", "amd64")
 	in := muster.LaunchInstanceInput{Type: muster.Nano, Image: "db", Name: "db"}
-	first, second := w.launch(t, in), w.launch(t, in)
-	if len(first.Volumes) != 1 || first.Volumes[0].Name != "db-data" || second.Volumes[0].Name != "db-data-2" {
-		t.Errorf("they have %v and %v", first.Volumes, second.Volumes)
+	first := w.launch(t, in)
+	if len(first.Volumes) != 1 || first.Volumes[0].Name != "db-data" {
+		t.Errorf("it has %v", first.Volumes)
 	}
-	_, _, err := w.TerminateInstance(ctx, first.ID)
+	_, _, err := w.LaunchInstance(ctx, in)
+	wantText(t, err, "the volume db-data, which instance i-1 uses")
+	_, _, err = w.TerminateInstance(ctx, first.ID)
 	wantCode(t, err, "")
 	_, _, err = w.LaunchInstance(ctx, in)
 	wantText(t, err, "the volume db-data still belongs to instance i-1")

@@ -121,7 +121,7 @@ func (w wanted) runsCheck(
 	return func(ctx context.Context, command []string, output io.Writer) (driver.Exit, error) {
 		dir, given := w.given()
 		spec := driver.ExecSpec{Machine: w.machine, Command: command, User: cmp.Or(w.service.User, Nobody), Dir: dir}
-		spec.Env = map[string]string{}
+		spec.Env, spec.TreeOnly = map[string]string{}, w.treeOnly()
 		maps.Copy(spec.Env, env)
 		maps.Copy(spec.Env, given)
 		return runner.Exec(ctx, spec, driver.Streams{Stdout: output, Stderr: output})

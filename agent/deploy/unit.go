@@ -45,6 +45,15 @@ func (w wanted) given() (dir string, env map[string]string) {
 	return dir, env
 }
 
+// treeOnly returns the variables of given that the programs of an OCI image do not get: these expect the PORT of their
+// image, or none.
+func (w wanted) treeOnly() []string {
+	if _, set := w.service.Env["PORT"]; set || w.service.DeployURL != "" {
+		return nil
+	}
+	return []string{"PORT"}
+}
+
 // unit manages one service, in one goroutine.
 type unit struct {
 	m      *Manager
@@ -327,7 +336,7 @@ func (u *unit) spec(w wanted) proc.Spec {
 	s := w.service
 	dir, given := w.given()
 	p := driver.ProcessSpec{ProcessRef: w.ref(), Command: s.Command, Env: map[string]string{}, User: s.User, Dir: dir}
-	p.StopSignal = s.StopSignal
+	p.StopSignal, p.TreeOnly = s.StopSignal, w.treeOnly()
 	maps.Copy(p.Env, s.Env)
 	maps.Copy(p.Env, given)
 	if s.Publish == nil || s.Publish.Protocol == muster.TCP {

@@ -70,6 +70,8 @@ type ProcessSpec struct {
 	Dir     string            `json:"dir"`     // absolute path in the machine; empty: /
 	Port    int               `json:"port"`    // TCP port that has to be free in the machine to start; 0: none
 	Note    string            `json:"note"`    // stored with the process for the caller
+	// TreeOnly names variables of Env that the process does not get in a machine from an OCI image.
+	TreeOnly []string `json:"-"`
 	// StopSignal is the signal that it gets when its machine is stopped, if the machine is from an OCI image.
 	StopSignal string `json:"stopSignal,omitempty"`
 }
@@ -148,13 +150,14 @@ type Exec interface {
 
 // ExecSpec describes a command to run in a machine.
 type ExecSpec struct {
-	Machine string
-	Command []string
-	Env     map[string]string
-	User    string  // as in ProcessSpec
-	Dir     string  // as in ProcessSpec
-	Window  *Window // size of the terminal, whose output goes to Streams.Stdout; nil: no terminal
-	Tools   bool    // add a busybox at the end of PATH
+	Machine  string
+	Command  []string
+	Env      map[string]string
+	User     string   // as in ProcessSpec
+	Dir      string   // as in ProcessSpec
+	Window   *Window  // size of the terminal, whose output goes to Streams.Stdout; nil: no terminal
+	Tools    bool     // add a busybox at the end of PATH
+	TreeOnly []string // as in ProcessSpec
 }
 
 // Validate returns an INVALID error that names the field, if no driver could run the command.

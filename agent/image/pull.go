@@ -60,8 +60,9 @@ type Puller struct {
 	mu   sync.Mutex
 	jobs map[string]*job // present pulls, by digest
 
-	layers sync.Mutex  // held while links to layers are created, or unused layers are removed
-	swept  atomic.Bool // Retire has looked for unused layers since the start, without an error
+	layers  sync.Mutex  // held while links to layers are created, or unused layers are removed
+	swept   atomic.Bool // Retire has looked for unused layers since the start, without an error
+	removed atomic.Int64
 }
 
 // job is a pull that several callers may wait for. One of them at a time does the work.

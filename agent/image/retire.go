@@ -50,6 +50,7 @@ func (p *Puller) Retire(used map[string]bool) (remove func() error, err error) {
 		}
 		p.o.Logger.Info("an unused image was removed", "image", img.Name, "digest", img.Digest)
 		trash = append(trash, gone)
+		p.removed.Add(1)
 	}
 	forgotten, failed := p.forgetParts(used)
 	if err = errors.Join(err, failed); forgotten || len(trash) > 0 || !p.swept.Load() {
@@ -65,6 +66,9 @@ func (p *Puller) Retire(used map[string]bool) (remove func() error, err error) {
 		return err
 	}, err
 }
+
+// Removed returns the number of images that Retire has removed.
+func (p *Puller) Removed() int64 { return p.removed.Load() }
 
 // busy reports whether a call is pulling the image.
 func (p *Puller) busy(digest string) bool {

@@ -42,7 +42,7 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 			return driver.Exit{}, fmt.Errorf("the node has no tools to bring: %w", err)
 		}
 	}
-	o.order = d.machine(spec.Machine).inMachine(r, o.order)
+	o.order = d.machine(spec.Machine).inMachine(r, o.order, spec.TreeOnly...)
 	return d.execute(ctx, o, streams)
 }
 

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -27,6 +28,9 @@ const (
 	initDir = runtimeDir + "/muster.init"
 	// maxOpenFiles is the limit of open files in a machine, if the agent may have as many.
 	maxOpenFiles = 1 << 20
+	// moreCalls are system calls that Docker allows and systemd-nspawn does not.
+	moreCalls = "@memlock @pkey futex_requeue futex_wait futex_wake landlock_add_rule landlock_create_ruleset " +
+		"landlock_restrict_self map_shadow_stack memfd_secret"
 )
 
 // initPlan describes a machine whose process 1 is muster-init.
@@ -39,8 +43,10 @@ type initPlan struct {
 }
 
 // initArguments returns the arguments of systemd-nspawn for a machine with muster-init.
-func initArguments() []string {
-	args := []string{"--console=pipe", "--bind-ro=" + initDir + ":" + pid1.Dir, "--system-call-filter=@memlock"}
+func (r record) initArguments() []string {
+	args := []string{"--console=pipe", "--bind-ro=" + initDir + ":" + pid1.Dir, "--system-call-filter=" + moreCalls}
+	// No kill frees shared memory, so a full /dev/shm must leave room for process 1.
+	args = append(args, fmt.Sprintf("--tmpfs=/dev/shm:mode=1777,size=%dk", r.Spec.MemoryMB*512))
 	var files unix.Rlimit
 	if unix.Getrlimit(unix.RLIMIT_NOFILE, &files) == nil { // databases need more than 1024
 		args = append(args, fmt.Sprintf("--rlimit=RLIMIT_NOFILE=%d", min(files.Max, maxOpenFiles)))
@@ -90,7 +96,8 @@ func (s *supervisor) startEntrypoint() (err error) {
 		return err
 	}
 	leader := s.progress.Leader
-	if err := errors.Join(s.fillRun(), allowUsers(leader)); err != nil {
+	workDir := func() error { return os.MkdirAll("/"+s.record.Init.Dir, 0o755) } // it may be in a volume
+	if err := errors.Join(s.fillRun(), allowUsers(leader), inside(leader, workDir)); err != nil {
 		fmt.Fprintln(os.Stderr, "the instance lacks a default of containers:", err)
 	}
 	if len(s.record.Command) == 0 {
@@ -108,14 +115,18 @@ func (s *supervisor) startEntrypoint() (err error) {
 	return s.entrypoint.start(o, leader, join, func() (*exec.Cmd, error) { return &exec.Cmd{}, nil })
 }
 
-// inMachine completes an order with the defaults of the machine's image.
-func (m machine) inMachine(r record, o order) order {
+// inMachine completes an order with the defaults of the machine's image, which also decides the variables in treeOnly.
+func (m machine) inMachine(r record, o order, treeOnly ...string) order {
 	if r.Init == nil {
 		return o
 	}
 	env := map[string]string{"HOSTNAME": hostname(r.Spec)}
 	maps.Copy(env, r.Init.Env)
-	maps.Copy(env, o.Env)
+	for name, value := range o.Env {
+		if !slices.Contains(treeOnly, name) {
+			env[name] = value
+		}
+	}
 	if path := r.Init.Env["PATH"]; path != "" {
 		env["PATH"] = withImagePath(env["PATH"], path)
 	}
@@ -136,7 +147,16 @@ func (s *supervisor) fillRun() error {
 		return err
 	}
 	defer to.Close()
+	top, err := from.Stat(".")
+	if err != nil {
+		return err
+	}
+	dir, err := openDir(to, ".")
+	if err != nil {
+		return err
+	}
 	names, err := namesIn(from, ".", -1)
+	err = errors.Join(err, dir.Chown(int(statOf(top).Uid), int(statOf(top).Gid)), dir.Chmod(top.Mode()), dir.Close())
 	c := treeCopy{from: from, to: to, below: ".", linked: map[uint64]string{}}
 	for _, name := range names {
 		if _, missing := to.Lstat(name); missing != nil {

@@ -87,7 +87,7 @@ func (d *Driver) planService(ctx context.Context, spec driver.ProcessSpec) (serv
 		Aside:    r.aside(),
 		HostBoot: r.HostBoot,
 		Volumes:  volumes,
-	}, d.machine(spec.Machine).inMachine(r, o), nil
+	}, d.machine(spec.Machine).inMachine(r, o, spec.TreeOnly...), nil
 }
 
 // runningMachine returns the record and progress of a running machine.

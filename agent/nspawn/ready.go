@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/internal/pid1"
 )
 
 // ignoredRemedy is the advice for hosts whose systemd accepts limits but does not apply them.
@@ -174,7 +175,7 @@ func terminate(r record, leader process) (bool, error) {
 		return leader.alive(), leader.signal(poweroff)
 	}
 	if r.Init != nil {
-		return leader.alive(), leader.signal(unix.SIGTERM)
+		return leader.alive(), leader.signal(pid1.Stop)
 	}
 	// Process 1 is a stub that ignores SIGTERM. Its children are the payload and orphans.
 	children, err := leader.children()

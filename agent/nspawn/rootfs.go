@@ -6,12 +6,13 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"regexp"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/thread"
 )
 
 // rootfs is the path of the root directory of an image or a machine. Its methods resolve symbolic links as the machine
@@ -129,7 +130,12 @@ func (r rootfs) complete(launch record) error {
 		return err
 	}
 	if launch.Init != nil {
-		return r.completeContainer(launch.Init.Dir)
+		for _, v := range launch.Spec.Volumes {
+			if r.isRun(v.Path) {
+				return fmt.Errorf("no volume can be mounted at %s, which is /run: choose a directory below it", v.Path)
+			}
+		}
+		return r.completeContainer()
 	}
 	if len(launch.Command) == 1 && launch.Command[0] == "/"+idleName {
 		return r.installIdle()
@@ -137,26 +143,35 @@ func (r rootfs) complete(launch record) error {
 	return nil
 }
 
-// completeContainer creates /tmp and the working directory if the image lacks them.
-func (r rootfs) completeContainer(dir string) error {
+// machineID matches the contents of /etc/machine-id that systemd-nspawn accepts, and one of only zeros.
+var machineID = regexp.MustCompile(`^(|[0-9a-f]{32}\n?)$`)
+
+// completeContainer creates /tmp if the image lacks it, and empties a machine ID that systemd-nspawn would refuse.
+func (r rootfs) completeContainer() error {
 	if os.Mkdir(string(r)+"/tmp", 0o700) == nil {
 		if err := os.Chmod(string(r)+"/tmp", fs.ModeSticky|0o777); err != nil {
 			return err
 		}
 	}
-	if dir == "" || r.has(dir) {
-		return nil
+	id, err := r.text("/etc/machine-id", 64)
+	if err != nil || !machineID.MatchString(id) || strings.HasPrefix(id, strings.Repeat("0", 32)) {
+		return r.replaceFile("/etc", "machine-id", "", 0o444)
 	}
-	return thread.Run(func() error {
-		if err := unix.Unshare(unix.CLONE_FS); err != nil {
-			return err
+	return nil
+}
+
+// isRun reports whether a path leads to /run, as /var/run does.
+func (r rootfs) isRun(path string) bool {
+	var infos []fs.FileInfo
+	for _, name := range []string{path, "/run"} {
+		if f, err := r.locate(name); err == nil {
+			if info, err := f.Stat(); err == nil {
+				infos = append(infos, info)
+			}
+			_ = f.Close()
 		}
-		if err := unix.Chroot(string(r)); err != nil {
-			return err
-		}
-		unix.Umask(0o022)
-		return os.MkdirAll(dir, 0o755)
-	})
+	}
+	return len(infos) == 2 && os.SameFile(infos[0], infos[1])
 }
 
 // checkMountPoints refuses a named volume at or below a file, unless another mount hides that file.

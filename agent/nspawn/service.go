@@ -170,11 +170,11 @@ func (o order) fill(cmd *exec.Cmd) error {
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		cmd.Env = append(cmd.Env, name+"="+env[name])
 	}
-	if cmd.Path, err = find(o.Command[0], env["PATH"]); err != nil {
-		return err
-	}
 	cmd.Args = o.Command
 	cmd.Dir = path.Clean("/" + o.Dir)
+	if cmd.Path, err = find(o.Command[0], env["PATH"], cmd.Dir); err != nil {
+		return err
+	}
 	if info, err := os.Stat(cmd.Dir); err != nil || !info.IsDir() {
 		return fmt.Errorf("there is no directory %.200q in the instance: create it, or choose another one", cmd.Dir)
 	}
@@ -199,13 +199,17 @@ func withImagePath(path, image string) string {
 	return path
 }
 
-// find returns the path of a program. It searches PATH unless the name has a slash.
-func find(program, search string) (string, error) {
+// find returns the path of a program. It searches PATH unless the name has a slash. Relative directories in PATH are
+// below workDir.
+func find(program, search, workDir string) (string, error) {
 	if strings.Contains(program, "/") {
 		return program, nil
 	}
 	for _, dir := range filepath.SplitList(search) {
-		at := path.Join("/", dir, program)
+		at := path.Join(dir, program)
+		if !path.IsAbs(at) {
+			at = path.Join(workDir, at)
+		}
 		if info, err := os.Stat(at); err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0 {
 			return at, nil
 		}

@@ -44,7 +44,7 @@ func lookUp(user string) (account, error) {
 	if err != nil {
 		return account{}, err
 	}
-	if hasGroup {
+	if hasGroup && group != "" {
 		if a.gid, err = lookUpGroup(group); err != nil {
 			return account{}, err
 		}
@@ -67,6 +67,9 @@ func lookUpUser(who string) (account, error) {
 		if ok && ok2 && (fields[0] == who || isNumber && uid == number) {
 			return account{uid: uid, gid: gid, name: fields[0], home: fields[5]}, nil
 		}
+	}
+	if who == "root" { // an image from scratch has no /etc/passwd
+		return account{name: who, home: "/"}, nil
 	}
 	if isNumber {
 		return account{uid: number, gid: number, name: who, home: "/", unlisted: true}, nil

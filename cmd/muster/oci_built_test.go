@@ -155,11 +155,9 @@ func (h *harboured) nginx(t *testing.T) {
 	h.remove(s)
 	s = h.deploy("site", "nginx", "--publish", "any", "--check", "kind=http")
 	says(t, get(fmt.Sprint("127.0.0.1:", s.Publish.Port)), "Closed today")
-	twin := h.deploy("site", "nginx", "--publish", "any", "--check", "kind=http") // must not share the volume
-	says(t, get(fmt.Sprint("127.0.0.1:", twin.Publish.Port)), "Welcome to nginx")
+	h.refused([]string{"service", "deploy", "site", "--type", "NANO", "--image", "nginx"}, "the volume site-srv-html")
 	h.stopsCleanly(s, "gracefully shutting down")
 	h.remove(s)
-	h.remove(twin)
 }
 
 // compileProbe compiles testdata/images/probe.c to a path.

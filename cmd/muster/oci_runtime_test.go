@@ -20,6 +20,7 @@ func TestOCI_Runtime(t *testing.T) {
 	h.run("layers hide and delete files", h.whiteouts)
 	h.run("flags override the configuration", h.overrides)
 	h.run("process 1 reaps, forwards signals and outlives its supervisors", h.processOne)
+	h.run("habits of containers work", h.habits)
 	h.run("root cannot reach the node or another instance", h.confined)
 	h.run("an image that boots keeps its capabilities", h.boots)
 	h.run("the agent drops capabilities for all", h.dropped)
@@ -128,6 +129,37 @@ func (h *harboured) processOne(t *testing.T) {
 		says(t, i.StatusReason+i.Output, want, "last words")
 		h.end(i.ID)
 	}
+}
+
+func (h *harboured) habits(t *testing.T) {
+	run := ocitest.Dir("run")
+	run.Uid, run.Mode = 1000, 0o775
+	script := "#!/bin/sh\necho $$ >/var/run/pid && echo \"$PWD|$PORT|$(tr '\\0' ' ' </proc/$$/environ)\"\nexec sleep 1000000\n"
+	image := h.shell(ocitest.Layer(t, run, ocitest.Symlink("var/run", "/run"), ocitest.File("etc/machine-id", "\n"),
+		ocitest.File("data/tools/app", script), ocitest.Symlink("bin/tr", "busybox")))
+	image.Config = map[string]any{
+		"Cmd": []string{"app"}, "User": "1000", "WorkingDir": "/data/work", "Env": []string{"PATH=../tools:/bin", "PORT=3000"},
+		"ExposedPorts": map[string]any{"80/tcp": nil}, "Volumes": map[string]any{"/data": nil, "/var/run": nil},
+	}
+	h.push("habits", image)
+	s := h.deploy("habits", "habits", "--env", "discovery.type=single-node")
+	says(t, h.logs(s.ID, "|"), "/data/work|3000|", "discovery.type=single-node")
+	h.sh(s.InstanceID, "echo a job of cron >/proc/1/fd/1")
+	h.logs(s.ID, "a job of cron")
+	h.sh(s.InstanceID, "kill 1")
+	h.until("it was restarted", func() bool { return strings.Count(h.muster("logs", s.ID), "|3000|") == 2 })
+	h.remove(s)
+	h.refused([]string{"instance", "launch", "--type", "NANO", "--image", "habits", "--wait", "--volume", "v:/var/run"},
+		"which is /run")
+	h.push("shell", h.shell())
+	i := h.start("shell", "--capability", "SYS_ADMIN", "--", "busybox", "unshare", "-pf", "--mount-proc", "sh", "-c", "echo I am $$; sleep 9")
+	h.logs(i.ID, "I am 1\n")
+	s = h.deploy("greedy", "shell", "--memory", "32M")
+	says(t, h.sh(s.InstanceID, "dd if=/dev/zero of=/dev/shm/x bs=1M count=64 2>&1; true"), "No space left")
+	_, _ = h.try("exec", s.InstanceID, "--tools", "--", "sh", "-c", // small processes, until the memory is full
+		"for i in $(seq 40); do dd if=/dev/zero bs=900k count=2 2>/dev/null | sleep 2 & done; wait")
+	says(t, h.sh(s.InstanceID, "cat /proc/1/comm"), "muster-init")
+	h.terminateAll()
 }
 
 func deviceOf(t *testing.T, path string) string {

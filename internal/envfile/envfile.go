@@ -13,8 +13,9 @@ import (
 const maxNotes = 10
 
 var (
-	validName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
-	exported  = regexp.MustCompile(`^export[ \t]+`)
+	dottedName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z0-9_-]+)+$`) // such as discovery.type
+	validName  = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	exported   = regexp.MustCompile(`^export[ \t]+`)
 	// fullBase64 and lastBase64 match the lines of a wrapped value. openssl wraps at 64 characters, base64 at 76.
 	fullBase64 = regexp.MustCompile(`^["']?([A-Za-z0-9+/]{64}|[A-Za-z0-9+/]{76})$`)
 	lastBase64 = regexp.MustCompile(`^([A-Za-z0-9]{4})*([A-Za-z0-9]{2}==|[A-Za-z0-9]{3}=)$`)
@@ -58,7 +59,7 @@ func variable(line string, lookup func(string) (string, bool)) (name, value stri
 	if !found {
 		name = strings.TrimSpace(name)
 	}
-	if !validName.MatchString(name) {
+	if !validName.MatchString(name) && (!found || !dottedName.MatchString(name)) {
 		return "", "", errors.New("it is not KEY=VALUE; write for example MODE=test, with only letters, digits and _ " +
 			"before the =")
 	}

@@ -159,7 +159,7 @@ func (h *healthcheck) check() *muster.Check {
 		return nil
 	}
 	c.Interval = min(max(cmp.Or(h.Interval, usual), muster.MinCheckInterval), muster.MaxCheckInterval)
-	c.Timeout = min(cmp.Or(max(h.Timeout, 0), usual), c.Interval)
+	c.Timeout = min(cmp.Or(max(h.Timeout, 0), usual), muster.MaxCheckInterval)
 	c.FailAfter = min(cmp.Or(max(h.Retries, 0), 3), muster.MaxCheckThreshold)
 	c.StartPeriod = min(max(h.StartPeriod, 0), muster.MaxCheckInterval)
 	return new(c.WithDefaults())

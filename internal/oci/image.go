@@ -1,6 +1,7 @@
 package oci
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -53,12 +54,13 @@ type platform struct {
 	Variant      string `json:"variant"`
 }
 
-func (p platform) String() string { return p.OS + "/" + p.Architecture }
+func (p platform) String() string { return cmp.Or(p.OS, "?") + "/" + cmp.Or(p.Architecture, "?") }
 
 // document is an index or a manifest.
 type document struct {
 	SchemaVersion int          `json:"schemaVersion"`
 	ArtifactType  string       `json:"artifactType"`
+	Subject       *descriptor  `json:"subject"`
 	Manifests     []descriptor `json:"manifests"`
 	Config        *descriptor  `json:"config"`
 	Layers        []descriptor `json:"layers"`
@@ -132,7 +134,7 @@ func (r *resolver) visit(ctx context.Context, data []byte) error {
 		if r.partial && muster.CodeOf(err) == muster.NotFound {
 			continue
 		}
-		if err == nil {
+		if err == nil && (len(d.Manifests) == 1 || !isAttachment(data)) {
 			err = r.visit(ctx, data)
 		}
 		if err != nil {
@@ -140,6 +142,21 @@ func (r *resolver) visit(ctx context.Context, data []byte) error {
 		}
 	}
 	return nil
+}
+
+// isAttachment reports whether a manifest is a signature, an attestation or another artifact beside an image.
+func isAttachment(manifest []byte) bool {
+	var d document
+	if json.Unmarshal(manifest, &d) != nil || d.Config == nil {
+		return false
+	}
+	attests := func(l descriptor) bool { return strings.Contains(l.MediaType, "json") }
+	return d.Subject != nil || !isImageConfig(d.Config.MediaType) || slices.ContainsFunc(d.Layers, attests)
+}
+
+func isImageConfig(mediaType string) bool {
+	return mediaType == "application/vnd.oci.image.config.v1+json" ||
+		mediaType == "application/vnd.docker.container.image.v1+json"
 }
 
 func (d descriptor) variant() string {
@@ -175,7 +192,7 @@ func (r *resolver) manifest(ctx context.Context, d *document) error {
 	switch kind := d.Config.MediaType; {
 	case strings.Contains(kind, "helm"):
 		return r.invalid("is a Helm chart, not a container image: use the image that the chart's values name")
-	case kind != "application/vnd.oci.image.config.v1+json" && kind != "application/vnd.docker.container.image.v1+json":
+	case !isImageConfig(kind):
 		if d.ArtifactType != "" {
 			kind = d.ArtifactType
 		}

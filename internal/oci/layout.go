@@ -73,6 +73,11 @@ func (l Layout) indexed(ctx context.Context, r *resolver) (*Image, error) {
 		if digests[m.Digest] || m.Annotations["io.containerd.manifest.subject"] != "" { // another tag, or a signature
 			continue
 		}
+		if len(index.Manifests) > 1 && len(index.Manifests) <= maxManifests {
+			if data, err := r.verified(ctx, "manifests", m.Digest); err == nil && isAttachment(data) {
+				continue
+			}
+		}
 		digests[m.Digest] = true
 		names = append(names, cmp.Or(m.Annotations["io.containerd.image.name"],
 			m.Annotations["org.opencontainers.image.ref.name"], m.Digest))

@@ -90,7 +90,7 @@ func TestConfig(t *testing.T) {
 	got := fmt.Sprintln(c.Run(nil, nil), p.Env, c.Dir, c.Ports, c.Volumes, c.Labels,
 		c.Check.Command, c.Check.Interval, c.Check.Timeout, c.Check.FailAfter, c.Check.StartPeriod)
 	const want = "[a] map[PORT:8080 spring.profile:a=b] /srv [{8080 TCP} {443 TCP} {53 UDP}] [/data] map[a:1] " +
-		"[/bin/sh -c true] 1s 1s 3 1m0s\n"
+		"[/bin/sh -c true] 1s 30s 3 1m0s\n"
 	if got != want {
 		t.Errorf("got  %swant %s", got, want)
 	}
@@ -115,7 +115,7 @@ func FuzzConfig(f *testing.F) {
 			return
 		}
 		for _, path := range p.Config.Unmounted(nil) {
-			mount := muster.VolumeMount{Name: muster.ImageVolume("db", path, 1), Path: path}
+			mount := muster.VolumeMount{Name: muster.ImageVolume("db", path), Path: path}
 			if err := muster.CheckVolumeMounts("volumes", []muster.VolumeMount{mount}); err != nil {
 				t.Error(err)
 			}

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"regexp"
 	"strings"
 	"time"
 
@@ -56,12 +57,30 @@ func Open(ctx context.Context, ref imageref.Ref, login muster.RegistryLogin) (*R
 		DisableCompression:    true,
 		MaxIdleConnsPerHost:   8,
 	}
-	if err := r.authenticate(ctx); err != nil {
+	if err := retry(ctx, func() error { return r.explain(ctx, r.authenticate(ctx)) }); err != nil {
 		r.Close()
-		return nil, r.explain(ctx, err)
+		return nil, err
 	}
 	return r, nil
 }
+
+// retry makes up to three attempts while a registry fails in a way that usually passes. A registry that is down or
+// silent is reported at once.
+func retry(ctx context.Context, attempt func() error) error {
+	for pause := 300 * time.Millisecond; ; pause *= 4 {
+		err := attempt()
+		if muster.CodeOf(err) != muster.Unavailable || !passing.MatchString(err.Error()) || pause > 2*time.Second {
+			return err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+var passing = regexp.MustCompile(`HTTP status|limits the rate|EOF|connection reset|broken pipe`)
 
 func (r *Repository) authenticate(ctx context.Context) error {
 	var options []name.Option
@@ -82,7 +101,9 @@ func (r *Repository) authenticate(ctx context.Context) error {
 		scopes = []string{"repository:" + r.ref.Path() + ":pull"}
 	}
 	authenticated, err := transport.NewWithContext(ctx, registry, who, &guard{r.conns, r.login.PlainHTTP}, scopes)
-	r.client, r.base = &http.Client{Transport: authenticated}, "https://"+registry.RegistryStr()+"/v2/"
+	if err == nil {
+		r.client, r.base = &http.Client{Transport: authenticated}, "https://"+registry.RegistryStr()+"/v2/"
+	}
 	return err
 }
 
@@ -153,7 +174,15 @@ func (r *Repository) request(ctx context.Context, method, path string, offset in
 	return response, nil
 }
 
-func (r *Repository) document(ctx context.Context, kind, id string) ([]byte, error) {
+func (r *Repository) document(ctx context.Context, kind, id string) (data []byte, err error) {
+	err = retry(ctx, func() error {
+		data, err = r.documentOnce(ctx, kind, id)
+		return err
+	})
+	return data, err
+}
+
+func (r *Repository) documentOnce(ctx context.Context, kind, id string) ([]byte, error) {
 	limited, cancel := context.WithTimeout(ctx, 2*answerTime)
 	defer cancel()
 	response, err := r.request(limited, http.MethodGet, r.ref.Path()+"/"+kind+"/"+id, 0)

@@ -49,6 +49,9 @@ func (r *Repository) explain(ctx context.Context, err error) error {
 		return muster.Errorf(muster.Invalid, "the registry %s uses plain HTTP, which is not encrypted: "+
 			"give it a certificate, or allow that with muster image login %s --plain-http", host, host)
 	}
+	if strings.Contains(first, "timeout") || strings.Contains(first, "deadline exceeded") {
+		first = "it does not answer"
+	}
 	return muster.Errorf(muster.Unavailable, "the server cannot reach the registry %s: %s", host, first)
 }
 
@@ -57,6 +60,13 @@ func (r *Repository) refusal(refused *transport.Error) error {
 	denied := status == http.StatusUnauthorized || status == http.StatusForbidden
 	anonymous := r.login.Username == "" && r.login.IdentityToken == ""
 	switch {
+	case status == http.StatusForbidden && refused.Request != nil && refused.Request.Response != nil:
+		return muster.Errorf(muster.Unavailable,
+			"the storage of the registry %s, at %s, answered with the HTTP status %d",
+			host, refused.Request.URL.Host, status)
+	case status == http.StatusForbidden && len(refused.Errors) > 0 && refused.Errors[0].Message != "":
+		return muster.Errorf(muster.Invalid, "the registry %s denied access, saying %q: check the name and the login",
+			host, muster.Printable(refused.Errors[0].Message, 300))
 	case denied && anonymous:
 		return muster.Errorf(muster.Invalid, "the registry %s has no public repository %s: check the name, or log in "+
 			"with muster image login %s --username USER", host, r.ref.Path(), host)

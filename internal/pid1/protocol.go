@@ -19,6 +19,10 @@ const (
 // Setup is the argument with which muster-init applies the policy to itself.
 const Setup = "setup"
 
+// Stop is the signal that stops an instance, SIGRTMIN+4 as for systemd. SIGTERM is only forwarded: after `kill 1` in an
+// instance, its service ends and is restarted.
+const Stop = syscall.Signal(34 + 4)
+
 // Messages of one byte.
 const (
 	Hello   = '1' // the version of the protocol

@@ -71,8 +71,10 @@ func (a *adding) download(ctx context.Context, part *os.File, digest string, blo
 			return checkBlob(part, blob)
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case !again || time.Since(since) > a.o.Patience:
+		case !again:
 			return err
+		case time.Since(since) > a.o.Patience:
+			return &interrupted{muster.Errorf(muster.Unavailable, "%v; pull again to resume", err)}
 		}
 		a.report(digest, size, broken.error)
 		select {
@@ -116,6 +118,9 @@ func (a *adding) more(ctx context.Context, part *os.File, digest string, blob oc
 		a.report(digest, size, nil)
 		if err == nil && errors.Is(ended, io.EOF) {
 			break
+		}
+		if errors.Is(ended, context.Canceled) {
+			ended = fmt.Errorf("no data for %s", stall)
 		}
 		if err == nil && ended != nil {
 			err = &interrupted{muster.Errorf(muster.Unavailable,

@@ -27,6 +27,10 @@ func (s *server) reap() {
 			continue
 		}
 		delete(s.children, pid)
+		if c == s.speaker {
+			s.speaker = nil
+			redirect(s.consolePipe)
+		}
 		c.output.finish()
 		_, _ = c.conn.Write(pid1.Exit{Status: status, Stopping: s.stopping}.Bytes()) // the supervisor may be gone
 		_ = c.conn.Close()
@@ -37,21 +41,16 @@ func (s *server) reap() {
 	}
 }
 
-// forward passes a signal on to the entrypoint, or to the services if there is none. SIGTERM and SIGINT stop the
+// forward passes a signal on to the entrypoint, or to the services if there is none. pid1.Stop stops the
 // instance: the entrypoint and each service get their stop signal, once.
 func (s *server) forward(sig syscall.Signal) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stops := sig == syscall.SIGTERM || sig == syscall.SIGINT
+	stops := sig == pid1.Stop
 	if sig == syscall.SIGPIPE || stops && s.stopping {
 		return
 	}
-	to := pid1.Service
-	for _, c := range s.children {
-		if c.Kind == pid1.Entrypoint {
-			to = pid1.Entrypoint
-		}
-	}
+	to := s.leading()
 	for pid, c := range s.children {
 		switch {
 		case stops && c.Kind != pid1.Command:
@@ -63,6 +62,16 @@ func (s *server) forward(sig syscall.Signal) {
 	}
 	s.stopping = s.stopping || stops
 	s.exitIfStopped()
+}
+
+// leading returns the kind of the processes that the instance is for: its entrypoint, or its services if it has none.
+func (s *server) leading() pid1.Kind {
+	for _, c := range s.children {
+		if c.Kind == pid1.Entrypoint {
+			return pid1.Entrypoint
+		}
+	}
+	return pid1.Service
 }
 
 func (s *server) exitIfStopped() {

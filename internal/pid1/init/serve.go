@@ -19,11 +19,13 @@ const spareThreads = 6
 
 // server is the state of process 1. Its goroutines end with the instance.
 type server struct {
-	console *output
+	console     *output
+	consolePipe int
 
 	mu       sync.Mutex // held while forking and reaping
 	children map[int]*child
 	stopping bool
+	speaker  *child // the service whose log is the output of this process; nil: the console is
 }
 
 type child struct {
@@ -38,7 +40,7 @@ func serve() error {
 	signals, ended := make(chan os.Signal, 32), make(chan os.Signal, 1)
 	signal.Notify(ended, syscall.SIGCHLD)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT,
-		syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH, syscall.SIGPIPE)
+		syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH, syscall.SIGPIPE, pid1.Stop)
 	syscall.Umask(0o022)
 	listener, err := s.takeOver()
 	if err != nil {
@@ -67,12 +69,17 @@ func (s *server) takeOver() (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	var pipe int
-	if s.console, pipe, err = newOutput(int(console)); err != nil {
+	if s.console, s.consolePipe, err = newOutput(int(console)); err != nil {
 		return -1, err
 	}
-	err = errors.Join(syscall.Dup3(null, 0, 0), syscall.Dup3(pipe, 1, 0), syscall.Dup3(pipe, 2, 0))
-	return int(listener), errors.Join(err, syscall.Close(null), syscall.Close(pipe))
+	redirect(s.consolePipe)
+	return int(listener), errors.Join(syscall.Dup3(null, 0, 0), syscall.Close(null))
+}
+
+// redirect replaces the output of this process. Jobs of cron and others log by writing to /proc/1/fd/1.
+func redirect(pipe int) {
+	_ = syscall.Dup3(pipe, 1, 0) // cannot fail for open descriptors
+	_ = syscall.Dup3(pipe, 2, 0)
 }
 
 func reserveThreads() {
@@ -155,7 +162,7 @@ func (s *server) fork(c *child, fds []int) error {
 	}
 	switch c.Kind {
 	case pid1.Entrypoint:
-		files[1], files[2] = 1, 2
+		files[1], files[2] = uintptr(s.consolePipe), uintptr(s.consolePipe)
 	case pid1.Service:
 		log, _, errno := syscall.Syscall(syscall.SYS_FCNTL, files[1], syscall.F_DUPFD_CLOEXEC, 3)
 		if errno != 0 {
@@ -173,6 +180,10 @@ func (s *server) fork(c *child, fds []int) error {
 	if err != nil {
 		c.output.finish()
 		return err
+	}
+	if c.Kind == pid1.Service && s.speaker == nil && s.leading() == pid1.Service {
+		s.speaker = c
+		redirect(int(files[1]))
 	}
 	s.children[pid] = c
 	return nil

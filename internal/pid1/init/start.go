@@ -12,6 +12,9 @@ import (
 // Descriptors of a starter, after the standard ones.
 const orderFD, pairFD = 3, 4
 
+// oomScore is above that of process 1, so that the kernel kills any other process of the instance first.
+const oomScore = "750"
+
 // start executes an order as soon as the supervisor has moved this process into its cgroup. It returns after an error.
 func start() {
 	syscall.CloseOnExec(orderFD)
@@ -46,6 +49,7 @@ func execute() error {
 			_ = syscall.Fchmod(fd, 0o666)
 		}
 	}
+	_ = os.WriteFile("/proc/self/oom_score_adj", []byte(oomScore), 0) // raising it needs no privilege
 	var groups []int
 	for _, id := range o.IDs[2:] {
 		groups = append(groups, int(id))

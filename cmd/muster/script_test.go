@@ -63,15 +63,18 @@ func (m inOwnHome) Run() int {
 			return 1
 		}
 	}
+	if err := os.Setenv("MUSTER_DEFAULT_REGISTRY", "none"); err != nil { // no test asks Docker Hub for an image
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 	return m.M.Run()
 }
 
 // homeIn are the variables that say where a command keeps and finds things.
 func homeIn(dir string) map[string]string {
 	return map[string]string{
-		"MUSTER_RUN_DIR":          filepath.Join(dir, "run"),
-		"XDG_CONFIG_HOME":         filepath.Join(dir, "config"),
-		"MUSTER_DEFAULT_REGISTRY": "none", // no test asks Docker Hub for an unknown image
+		"MUSTER_RUN_DIR":  filepath.Join(dir, "run"),
+		"XDG_CONFIG_HOME": filepath.Join(dir, "config"),
 	}
 }
 
@@ -102,6 +105,7 @@ func TestScripts(t *testing.T) {
 				}
 				env.Setenv(name, value)
 			}
+			env.Setenv("MUSTER_DEFAULT_REGISTRY", "none")
 			env.Setenv("MUSTER", program)
 			env.Setenv("PORT", port)
 			env.Setenv("DATA", filepath.Join(env.WorkDir, "data"))

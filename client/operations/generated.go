@@ -829,7 +829,6 @@ func (v *Evidence) GetClockSkew() *time.Duration { return v.ClockSkew }
 func (v *Evidence) GetExitCode() *int { return v.ExitCode }
 
 func (v *Evidence) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -972,7 +971,6 @@ type HeartbeatResponse struct {
 func (v *HeartbeatResponse) GetHeartbeat() *muster.Beat { return v.Heartbeat }
 
 func (v *HeartbeatResponse) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -1166,7 +1164,6 @@ func (v *ImageConfig) GetLabels() muster.Map { return v.Labels }
 func (v *ImageConfig) GetCheck() *muster.Check { return v.Check }
 
 func (v *ImageConfig) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -2549,7 +2546,6 @@ type ReadAssignmentsResponse struct {
 func (v *ReadAssignmentsResponse) GetAssignments() *muster.Assignments { return v.Assignments }
 
 func (v *ReadAssignmentsResponse) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -3225,7 +3221,6 @@ func (v *ServerInfo) GetUnhealthyAfter() time.Duration { return v.UnhealthyAfter
 func (v *ServerInfo) GetPruneAfter() time.Duration { return v.PruneAfter }
 
 func (v *ServerInfo) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -3583,7 +3578,6 @@ func (v *Service) GetRemovedAt() *time.Time { return v.RemovedAt }
 func (v *Service) GetRevision() int64 { return v.Revision }
 
 func (v *Service) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -4765,7 +4759,6 @@ type __CreateJoinTokenInput struct {
 func (v *__CreateJoinTokenInput) GetInput() muster.CreateJoinTokenInput { return v.Input }
 
 func (v *__CreateJoinTokenInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -4836,7 +4829,6 @@ type __CreateSignInInput struct {
 func (v *__CreateSignInInput) GetTtl() time.Duration { return v.Ttl }
 
 func (v *__CreateSignInInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -4907,7 +4899,6 @@ type __DeployServiceInput struct {
 func (v *__DeployServiceInput) GetInput() muster.DeployServiceInput { return v.Input }
 
 func (v *__DeployServiceInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -4986,7 +4977,6 @@ type __DrainNodeInput struct {
 func (v *__DrainNodeInput) GetInput() muster.DrainNodeInput { return v.Input }
 
 func (v *__DrainNodeInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -5133,7 +5123,6 @@ type __LaunchInstanceInput struct {
 func (v *__LaunchInstanceInput) GetInput() muster.LaunchInstanceInput { return v.Input }
 
 func (v *__LaunchInstanceInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -5440,7 +5429,6 @@ func (v *__PullImageInput) GetId() string { return v.Id }
 func (v *__PullImageInput) GetWait() *time.Duration { return v.Wait }
 
 func (v *__PullImageInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -5571,7 +5559,6 @@ type __RegisterInput struct {
 func (v *__RegisterInput) GetInput() muster.RegisterInput { return v.Input }
 
 func (v *__RegisterInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -5650,7 +5637,6 @@ type __RegisterServiceInput struct {
 func (v *__RegisterServiceInput) GetInput() muster.RegisterServiceInput { return v.Input }
 
 func (v *__RegisterServiceInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}
@@ -5825,7 +5811,6 @@ func (v *__RotateAccessKeyInput) GetId() string { return v.Id }
 func (v *__RotateAccessKeyInput) GetOverlap() *time.Duration { return v.Overlap }
 
 func (v *__RotateAccessKeyInput) UnmarshalJSON(b []byte) error {
-
 	if string(b) == "null" {
 		return nil
 	}

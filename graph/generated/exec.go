@@ -9489,7 +9489,7 @@ input LaunchInstanceInput {
   """
   The image to create the instance from: an image of the server or, if there is none of this name, a local image of a
   node, or else a reference to pull, such as ` + "`" + `nginx` + "`" + ` or ` + "`" + `registry.example/acme/web:1.4` + "`" + `. If the pull takes more than
-  5 s, it continues, and the call fails with UNAVAILABLE and the extension ` + "`" + `pulling` + "`" + `: repeat it. ` + "`" + `minimal` + "`" + ` by default.
+  3 s, it continues, and the call fails with UNAVAILABLE and the extension ` + "`" + `pulling` + "`" + `: repeat it. ` + "`" + `minimal` + "`" + ` by default.
   """
   image: String = "minimal"
   """
@@ -13571,6 +13571,7 @@ func (ec *executionContext) _AccessKey_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
 }
@@ -13594,6 +13595,7 @@ func (ec *executionContext) _AccessKey_name(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "String")
 }
@@ -13617,6 +13619,7 @@ func (ec *executionContext) _AccessKey_role(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Role")
 }
@@ -13640,6 +13643,7 @@ func (ec *executionContext) _AccessKey_scope(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_scope(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKey",
@@ -13672,6 +13676,7 @@ func (ec *executionContext) _AccessKey_nodeUid(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_nodeUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
 }
@@ -13695,6 +13700,7 @@ func (ec *executionContext) _AccessKey_parent(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_parent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
 }
@@ -13718,6 +13724,7 @@ func (ec *executionContext) _AccessKey_status(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, true, true, "KeyStatus")
 }
@@ -13741,6 +13748,7 @@ func (ec *executionContext) _AccessKey_createdAt(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -13764,6 +13772,7 @@ func (ec *executionContext) _AccessKey_createdBy(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_createdBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "String")
 }
@@ -13787,6 +13796,7 @@ func (ec *executionContext) _AccessKey_expiresAt(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -13810,6 +13820,7 @@ func (ec *executionContext) _AccessKey_revokedAt(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_revokedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -13833,6 +13844,7 @@ func (ec *executionContext) _AccessKey_lastUsedAt(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_lastUsedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, true, true, "Time")
 }
@@ -13856,6 +13868,7 @@ func (ec *executionContext) _AccessKey_formerUntil(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_formerUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -13879,6 +13892,7 @@ func (ec *executionContext) _AccessKey_revision(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKey_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Int64")
 }
@@ -13902,6 +13916,7 @@ func (ec *executionContext) _AccessKeyConnection_edges(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKeyConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKeyConnection",
@@ -13934,6 +13949,7 @@ func (ec *executionContext) _AccessKeyConnection_pageInfo(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKeyConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKeyConnection",
@@ -13966,6 +13982,7 @@ func (ec *executionContext) _AccessKeyConnection_totalCount(ctx context.Context,
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKeyConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKeyConnection", field, true, false, "Int")
 }
@@ -13989,6 +14006,7 @@ func (ec *executionContext) _AccessKeyEdge_cursor(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKeyEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKeyEdge", field, false, false, "String")
 }
@@ -14012,6 +14030,7 @@ func (ec *executionContext) _AccessKeyEdge_node(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AccessKeyEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKeyEdge",
@@ -14044,6 +14063,7 @@ func (ec *executionContext) _AdoptInstancePayload_instance(ctx context.Context, 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AdoptInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AdoptInstancePayload",
@@ -14076,6 +14096,7 @@ func (ec *executionContext) _AdoptInstancePayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AdoptInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AdoptInstancePayload", field, false, false, "Int64")
 }
@@ -14099,6 +14120,7 @@ func (ec *executionContext) _AgentRequest_id(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AgentRequest_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AgentRequest", field, false, false, "Int64")
 }
@@ -14122,6 +14144,7 @@ func (ec *executionContext) _AgentRequest_log(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AgentRequest_log(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AgentRequest",
@@ -14154,6 +14177,7 @@ func (ec *executionContext) _AgentRequest_check(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AgentRequest_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AgentRequest",
@@ -14186,6 +14210,7 @@ func (ec *executionContext) _AgentRequest_exec(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_AgentRequest_exec(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AgentRequest",
@@ -14218,6 +14243,7 @@ func (ec *executionContext) _AnswerAgentRequestPayload_wanted(ctx context.Contex
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AnswerAgentRequestPayload_wanted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AnswerAgentRequestPayload", field, false, false, "Boolean")
 }
@@ -14241,6 +14267,7 @@ func (ec *executionContext) _Assignment_id(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "ID")
 }
@@ -14264,6 +14291,7 @@ func (ec *executionContext) _Assignment_generation(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int64")
 }
@@ -14287,6 +14315,7 @@ func (ec *executionContext) _Assignment_machine(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -14310,6 +14339,7 @@ func (ec *executionContext) _Assignment_desired(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "DesiredStatus")
 }
@@ -14333,6 +14363,7 @@ func (ec *executionContext) _Assignment_ended(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_ended(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Boolean")
 }
@@ -14356,6 +14387,7 @@ func (ec *executionContext) _Assignment_name(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -14379,6 +14411,7 @@ func (ec *executionContext) _Assignment_baseImage(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_baseImage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -14402,6 +14435,7 @@ func (ec *executionContext) _Assignment_imageDigest(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_imageDigest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -14425,6 +14459,7 @@ func (ec *executionContext) _Assignment_command(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -14448,6 +14483,7 @@ func (ec *executionContext) _Assignment_env(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Map")
 }
@@ -14471,6 +14507,7 @@ func (ec *executionContext) _Assignment_cpuLimit(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int")
 }
@@ -14494,6 +14531,7 @@ func (ec *executionContext) _Assignment_memLimitMb(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int")
 }
@@ -14517,6 +14555,7 @@ func (ec *executionContext) _Assignment_addr(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -14540,6 +14579,7 @@ func (ec *executionContext) _Assignment_volumes(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignment",
@@ -14572,6 +14612,7 @@ func (ec *executionContext) _Assignment_diskLimitMb(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_diskLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int")
 }
@@ -14595,6 +14636,7 @@ func (ec *executionContext) _Assignment_drain(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_drain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Duration")
 }
@@ -14618,6 +14660,7 @@ func (ec *executionContext) _Assignment_services(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignment",
@@ -14650,6 +14693,7 @@ func (ec *executionContext) _Assignment_entrypoint(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -14673,6 +14717,7 @@ func (ec *executionContext) _Assignment_idle(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_idle(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Boolean")
 }
@@ -14696,6 +14741,7 @@ func (ec *executionContext) _Assignment_capabilities(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignment_capabilities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -14719,6 +14765,7 @@ func (ec *executionContext) _Assignments_epoch(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignments_epoch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
 }
@@ -14742,6 +14789,7 @@ func (ec *executionContext) _Assignments_desiredRevision(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignments_desiredRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "Int64")
 }
@@ -14765,6 +14813,7 @@ func (ec *executionContext) _Assignments_subnet(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignments_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
 }
@@ -14788,6 +14837,7 @@ func (ec *executionContext) _Assignments_instances(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignments_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignments",
@@ -14820,6 +14870,7 @@ func (ec *executionContext) _Assignments_removeVolumes(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Assignments_removeVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
 }
@@ -14843,6 +14894,7 @@ func (ec *executionContext) _AuditConnection_edges(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AuditConnection",
@@ -14875,6 +14927,7 @@ func (ec *executionContext) _AuditConnection_pageInfo(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AuditConnection",
@@ -14907,6 +14960,7 @@ func (ec *executionContext) _AuditEdge_cursor(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEdge", field, false, false, "String")
 }
@@ -14930,6 +14984,7 @@ func (ec *executionContext) _AuditEdge_node(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AuditEdge",
@@ -14962,6 +15017,7 @@ func (ec *executionContext) _AuditEntry_at(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "Time")
 }
@@ -14985,6 +15041,7 @@ func (ec *executionContext) _AuditEntry_key(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "ID")
 }
@@ -15008,6 +15065,7 @@ func (ec *executionContext) _AuditEntry_name(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -15031,6 +15089,7 @@ func (ec *executionContext) _AuditEntry_addr(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -15054,6 +15113,7 @@ func (ec *executionContext) _AuditEntry_action(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -15077,6 +15137,7 @@ func (ec *executionContext) _AuditEntry_target(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -15100,6 +15161,7 @@ func (ec *executionContext) _AuditEntry_outcome(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_outcome(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -15123,6 +15185,7 @@ func (ec *executionContext) _AuditEntry_reason(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -15146,6 +15209,7 @@ func (ec *executionContext) _AuditEntry_count(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_AuditEntry_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "Int")
 }
@@ -15169,6 +15233,7 @@ func (ec *executionContext) _Backup_at(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Backup_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "Time")
 }
@@ -15192,6 +15257,7 @@ func (ec *executionContext) _Backup_revision(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Backup_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "Int64")
 }
@@ -15215,6 +15281,7 @@ func (ec *executionContext) _Backup_size(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Backup_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "Int64")
 }
@@ -15238,6 +15305,7 @@ func (ec *executionContext) _Backup_target(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Backup_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "String")
 }
@@ -15261,6 +15329,7 @@ func (ec *executionContext) _Brake_state(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Brake_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "ConditionStatus")
 }
@@ -15284,6 +15353,7 @@ func (ec *executionContext) _Brake_reason(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Brake_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "String")
 }
@@ -15307,6 +15377,7 @@ func (ec *executionContext) _Brake_since(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Brake_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "Time")
 }
@@ -15330,6 +15401,7 @@ func (ec *executionContext) _Brake_releasesAt(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Brake_releasesAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "Time")
 }
@@ -15353,6 +15425,7 @@ func (ec *executionContext) _Capacity_cpuPercent(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Capacity_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Capacity", field, false, false, "Int")
 }
@@ -15376,6 +15449,7 @@ func (ec *executionContext) _Capacity_memoryMb(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Capacity_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Capacity", field, false, false, "Int")
 }
@@ -15399,6 +15473,7 @@ func (ec *executionContext) _Capacity_instances(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Capacity_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Capacity", field, false, false, "Int")
 }
@@ -15422,6 +15497,7 @@ func (ec *executionContext) _CertificateAuthority_pin(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CertificateAuthority_pin(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "String")
 }
@@ -15445,6 +15521,7 @@ func (ec *executionContext) _CertificateAuthority_notBefore(ctx context.Context,
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CertificateAuthority_notBefore(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Time")
 }
@@ -15468,6 +15545,7 @@ func (ec *executionContext) _CertificateAuthority_notAfter(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CertificateAuthority_notAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Time")
 }
@@ -15491,6 +15569,7 @@ func (ec *executionContext) _CertificateAuthority_issues(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CertificateAuthority_issues(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Boolean")
 }
@@ -15514,6 +15593,7 @@ func (ec *executionContext) _CertificateAuthority_certificate(ctx context.Contex
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CertificateAuthority_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "String")
 }
@@ -15537,6 +15617,7 @@ func (ec *executionContext) _Change_revision(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Int64")
 }
@@ -15560,6 +15641,7 @@ func (ec *executionContext) _Change_cursor(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, true, false, "Cursor")
 }
@@ -15583,6 +15665,7 @@ func (ec *executionContext) _Change_at(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Time")
 }
@@ -15606,6 +15689,7 @@ func (ec *executionContext) _Change_kind(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "ChangeKind")
 }
@@ -15629,6 +15713,7 @@ func (ec *executionContext) _Change_objectId(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "ID")
 }
@@ -15652,6 +15737,7 @@ func (ec *executionContext) _Change_reason(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -15675,6 +15761,7 @@ func (ec *executionContext) _Change_actor(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -15698,6 +15785,7 @@ func (ec *executionContext) _Change_actorKey(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "ID")
 }
@@ -15721,6 +15809,7 @@ func (ec *executionContext) _Change_actorAddr(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -15744,6 +15833,7 @@ func (ec *executionContext) _Change_previousStatus(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -15767,6 +15857,7 @@ func (ec *executionContext) _Change_status(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -15790,6 +15881,7 @@ func (ec *executionContext) _Change_previousRevision(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_previousRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Int64")
 }
@@ -15813,6 +15905,7 @@ func (ec *executionContext) _Change_deleted(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_deleted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Boolean")
 }
@@ -15836,6 +15929,7 @@ func (ec *executionContext) _Change_node(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -15868,6 +15962,7 @@ func (ec *executionContext) _Change_instance(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -15900,6 +15995,7 @@ func (ec *executionContext) _Change_service(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -15932,6 +16028,7 @@ func (ec *executionContext) _Change_condition(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_condition(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -15964,6 +16061,7 @@ func (ec *executionContext) _Change_image(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Change_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -15996,6 +16094,7 @@ func (ec *executionContext) _ChangeConnection_edges(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ChangeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ChangeConnection",
@@ -16028,6 +16127,7 @@ func (ec *executionContext) _ChangeConnection_pageInfo(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ChangeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ChangeConnection",
@@ -16060,6 +16160,7 @@ func (ec *executionContext) _ChangeConnection_oldest(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ChangeConnection_oldest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ChangeConnection", field, false, false, "Cursor")
 }
@@ -16083,6 +16184,7 @@ func (ec *executionContext) _ChangeEdge_cursor(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ChangeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ChangeEdge", field, false, false, "Cursor")
 }
@@ -16106,6 +16208,7 @@ func (ec *executionContext) _ChangeEdge_node(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ChangeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ChangeEdge",
@@ -16138,6 +16241,7 @@ func (ec *executionContext) _Check_name(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -16161,6 +16265,7 @@ func (ec *executionContext) _Check_kind(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "CheckKind")
 }
@@ -16184,6 +16289,7 @@ func (ec *executionContext) _Check_command(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -16207,6 +16313,7 @@ func (ec *executionContext) _Check_port(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -16230,6 +16337,7 @@ func (ec *executionContext) _Check_path(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -16253,6 +16361,7 @@ func (ec *executionContext) _Check_tls(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_tls(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Boolean")
 }
@@ -16276,6 +16385,7 @@ func (ec *executionContext) _Check_skipVerify(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_skipVerify(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Boolean")
 }
@@ -16299,6 +16409,7 @@ func (ec *executionContext) _Check_status(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -16322,6 +16433,7 @@ func (ec *executionContext) _Check_body(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_body(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -16345,6 +16457,7 @@ func (ec *executionContext) _Check_interval(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_interval(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -16368,6 +16481,7 @@ func (ec *executionContext) _Check_timeout(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_timeout(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -16391,6 +16505,7 @@ func (ec *executionContext) _Check_tries(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_tries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -16414,6 +16529,7 @@ func (ec *executionContext) _Check_pause(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_pause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -16437,6 +16553,7 @@ func (ec *executionContext) _Check_initialDelay(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_initialDelay(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -16460,6 +16577,7 @@ func (ec *executionContext) _Check_failAfter(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_failAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -16483,6 +16601,7 @@ func (ec *executionContext) _Check_passAfter(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_passAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -16506,6 +16625,7 @@ func (ec *executionContext) _Check_startPeriod(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Check_startPeriod(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -16529,6 +16649,7 @@ func (ec *executionContext) _CheckRequest_service(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckRequest_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "ID")
 }
@@ -16552,6 +16673,7 @@ func (ec *executionContext) _CheckRequest_check(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckRequest_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "String")
 }
@@ -16575,6 +16697,7 @@ func (ec *executionContext) _CheckRequest_status(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckRequest_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "CheckStatus")
 }
@@ -16598,6 +16721,7 @@ func (ec *executionContext) _CheckRequest_output(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckRequest_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "String")
 }
@@ -16621,6 +16745,7 @@ func (ec *executionContext) _CheckResult_name(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckResult_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "String")
 }
@@ -16644,6 +16769,7 @@ func (ec *executionContext) _CheckResult_status(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckResult_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "CheckStatus")
 }
@@ -16667,6 +16793,7 @@ func (ec *executionContext) _CheckResult_since(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckResult_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "Time")
 }
@@ -16690,6 +16817,7 @@ func (ec *executionContext) _CheckResult_output(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckResult_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "String")
 }
@@ -16713,6 +16841,7 @@ func (ec *executionContext) _CheckResult_at(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CheckResult_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "Time")
 }
@@ -16736,6 +16865,7 @@ func (ec *executionContext) _ClusterHealth_status(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ClusterHealth", field, false, false, "HealthStatus")
 }
@@ -16759,6 +16889,7 @@ func (ec *executionContext) _ClusterHealth_degradedBecause(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_degradedBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -16791,6 +16922,7 @@ func (ec *executionContext) _ClusterHealth_nodes(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -16823,6 +16955,7 @@ func (ec *executionContext) _ClusterHealth_instances(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -16855,6 +16988,7 @@ func (ec *executionContext) _ClusterHealth_conditions(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_conditions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -16887,6 +17021,7 @@ func (ec *executionContext) _ClusterHealth_nodeConditions(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_nodeConditions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -16919,6 +17054,7 @@ func (ec *executionContext) _ClusterHealth_brake(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_brake(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -16951,6 +17087,7 @@ func (ec *executionContext) _ClusterHealth_revision(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ClusterHealth", field, false, false, "Int64")
 }
@@ -16974,6 +17111,7 @@ func (ec *executionContext) _ClusterHealth_lastBackup(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ClusterHealth_lastBackup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -17006,6 +17144,7 @@ func (ec *executionContext) _Condition_name(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Condition_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "ConditionName")
 }
@@ -17029,6 +17168,7 @@ func (ec *executionContext) _Condition_status(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Condition_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "ConditionStatus")
 }
@@ -17052,6 +17192,7 @@ func (ec *executionContext) _Condition_reason(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Condition_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "String")
 }
@@ -17075,6 +17216,7 @@ func (ec *executionContext) _Condition_since(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Condition_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "Time")
 }
@@ -17098,6 +17240,7 @@ func (ec *executionContext) _Condition_until(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Condition_until(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "Time")
 }
@@ -17121,6 +17264,7 @@ func (ec *executionContext) _CordonNodePayload_node(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CordonNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CordonNodePayload",
@@ -17153,6 +17297,7 @@ func (ec *executionContext) _CordonNodePayload_revision(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CordonNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CordonNodePayload", field, false, false, "Int64")
 }
@@ -17176,6 +17321,7 @@ func (ec *executionContext) _CreateAccessKeyPayload_accessKey(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CreateAccessKeyPayload",
@@ -17208,6 +17354,7 @@ func (ec *executionContext) _CreateAccessKeyPayload_text(ctx context.Context, fi
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateAccessKeyPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateAccessKeyPayload", field, false, false, "String")
 }
@@ -17231,6 +17378,7 @@ func (ec *executionContext) _CreateAccessKeyPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateAccessKeyPayload", field, false, false, "Int64")
 }
@@ -17254,6 +17402,7 @@ func (ec *executionContext) _CreateJoinTokenPayload_joinToken(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateJoinTokenPayload_joinToken(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CreateJoinTokenPayload",
@@ -17286,6 +17435,7 @@ func (ec *executionContext) _CreateJoinTokenPayload_text(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateJoinTokenPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateJoinTokenPayload", field, false, false, "String")
 }
@@ -17309,6 +17459,7 @@ func (ec *executionContext) _CreateJoinTokenPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateJoinTokenPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateJoinTokenPayload", field, false, false, "Int64")
 }
@@ -17332,6 +17483,7 @@ func (ec *executionContext) _CreateSignInPayload_path(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateSignInPayload_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "String")
 }
@@ -17355,6 +17507,7 @@ func (ec *executionContext) _CreateSignInPayload_expiresAt(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_CreateSignInPayload_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "Time")
 }
@@ -17378,6 +17531,7 @@ func (ec *executionContext) _DegradedReason_code(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DegradedReason_code(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "String")
 }
@@ -17401,6 +17555,7 @@ func (ec *executionContext) _DegradedReason_objects(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DegradedReason_objects(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "ID")
 }
@@ -17424,6 +17579,7 @@ func (ec *executionContext) _DegradedReason_count(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DegradedReason_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "Int")
 }
@@ -17447,6 +17603,7 @@ func (ec *executionContext) _DegradedReason_message(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DegradedReason_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "String")
 }
@@ -17470,6 +17627,7 @@ func (ec *executionContext) _DeployServicePayload_service(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeployServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployServicePayload",
@@ -17502,6 +17660,7 @@ func (ec *executionContext) _DeployServicePayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeployServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DeployServicePayload", field, false, false, "Int64")
 }
@@ -17525,6 +17684,7 @@ func (ec *executionContext) _DeregisterPayload_registration(ctx context.Context,
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeregisterPayload_registration(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeregisterPayload",
@@ -17557,6 +17717,7 @@ func (ec *executionContext) _DeregisterPayload_revision(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DeregisterPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DeregisterPayload", field, false, false, "Int64")
 }
@@ -17580,6 +17741,7 @@ func (ec *executionContext) _Drain_since(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Drain_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
 }
@@ -17603,6 +17765,7 @@ func (ec *executionContext) _Drain_deadline(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Drain_deadline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
 }
@@ -17626,6 +17789,7 @@ func (ec *executionContext) _Drain_stopping(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Drain_stopping(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Boolean")
 }
@@ -17649,6 +17813,7 @@ func (ec *executionContext) _Drain_done(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Drain_done(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
 }
@@ -17672,6 +17837,7 @@ func (ec *executionContext) _DrainNodePayload_node(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_DrainNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DrainNodePayload",
@@ -17704,6 +17870,7 @@ func (ec *executionContext) _DrainNodePayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_DrainNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DrainNodePayload", field, false, false, "Int64")
 }
@@ -17727,6 +17894,7 @@ func (ec *executionContext) _Evidence_reason(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Evidence_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "String")
 }
@@ -17750,6 +17918,7 @@ func (ec *executionContext) _Evidence_lastBeat(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Evidence_lastBeat(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Time")
 }
@@ -17773,6 +17942,7 @@ func (ec *executionContext) _Evidence_silence(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Evidence_silence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Duration")
 }
@@ -17796,6 +17966,7 @@ func (ec *executionContext) _Evidence_missedBeats(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Evidence_missedBeats(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Int")
 }
@@ -17819,6 +17990,7 @@ func (ec *executionContext) _Evidence_clockSkew(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Evidence_clockSkew(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Duration")
 }
@@ -17842,6 +18014,7 @@ func (ec *executionContext) _Evidence_exitCode(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Evidence_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Int")
 }
@@ -17865,6 +18038,7 @@ func (ec *executionContext) _ExecRequest_session(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_session(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "ID")
 }
@@ -17888,6 +18062,7 @@ func (ec *executionContext) _ExecRequest_machine(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -17911,6 +18086,7 @@ func (ec *executionContext) _ExecRequest_command(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -17934,6 +18110,7 @@ func (ec *executionContext) _ExecRequest_env(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Map")
 }
@@ -17957,6 +18134,7 @@ func (ec *executionContext) _ExecRequest_user(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -17980,6 +18158,7 @@ func (ec *executionContext) _ExecRequest_dir(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -18003,6 +18182,7 @@ func (ec *executionContext) _ExecRequest_terminal(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_terminal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Boolean")
 }
@@ -18026,6 +18206,7 @@ func (ec *executionContext) _ExecRequest_rows(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_rows(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Int")
 }
@@ -18049,6 +18230,7 @@ func (ec *executionContext) _ExecRequest_columns(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_columns(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Int")
 }
@@ -18072,6 +18254,7 @@ func (ec *executionContext) _ExecRequest_tools(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ExecRequest_tools(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Boolean")
 }
@@ -18095,6 +18278,7 @@ func (ec *executionContext) _FeedFinding_subject(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_FeedFinding_subject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FeedFinding", field, false, false, "String")
 }
@@ -18118,6 +18302,7 @@ func (ec *executionContext) _FeedFinding_damage(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_FeedFinding_damage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FeedFinding", field, false, false, "String")
 }
@@ -18141,6 +18326,7 @@ func (ec *executionContext) _ForgetNodePayload_node(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ForgetNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ForgetNodePayload",
@@ -18173,6 +18359,7 @@ func (ec *executionContext) _ForgetNodePayload_revision(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ForgetNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ForgetNodePayload", field, false, false, "Int64")
 }
@@ -18196,6 +18383,7 @@ func (ec *executionContext) _HealthChange_type(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "EventType")
 }
@@ -18219,6 +18407,7 @@ func (ec *executionContext) _HealthChange_cursor(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, true, false, "Cursor")
 }
@@ -18242,6 +18431,7 @@ func (ec *executionContext) _HealthChange_revision(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "Int64")
 }
@@ -18265,6 +18455,7 @@ func (ec *executionContext) _HealthChange_at(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "Time")
 }
@@ -18288,6 +18479,7 @@ func (ec *executionContext) _HealthChange_kind(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, true, false, "ChangeKind")
 }
@@ -18311,6 +18503,7 @@ func (ec *executionContext) _HealthChange_objectId(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "ID")
 }
@@ -18334,6 +18527,7 @@ func (ec *executionContext) _HealthChange_reason(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -18357,6 +18551,7 @@ func (ec *executionContext) _HealthChange_actor(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -18380,6 +18575,7 @@ func (ec *executionContext) _HealthChange_actorKey(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "ID")
 }
@@ -18403,6 +18599,7 @@ func (ec *executionContext) _HealthChange_actorAddr(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -18426,6 +18623,7 @@ func (ec *executionContext) _HealthChange_previousStatus(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -18449,6 +18647,7 @@ func (ec *executionContext) _HealthChange_status(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -18472,6 +18671,7 @@ func (ec *executionContext) _HealthChange_left(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "Boolean")
 }
@@ -18495,6 +18695,7 @@ func (ec *executionContext) _HealthChange_node(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -18527,6 +18728,7 @@ func (ec *executionContext) _HealthChange_instance(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -18559,6 +18761,7 @@ func (ec *executionContext) _HealthChange_service(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -18591,6 +18794,7 @@ func (ec *executionContext) _HealthChange_condition(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_HealthChange_condition(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -18623,6 +18827,7 @@ func (ec *executionContext) _HeartbeatPayload_nextBeatIn(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HeartbeatPayload_nextBeatIn(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "Duration")
 }
@@ -18646,6 +18851,7 @@ func (ec *executionContext) _HeartbeatPayload_epoch(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HeartbeatPayload_epoch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "String")
 }
@@ -18669,6 +18875,7 @@ func (ec *executionContext) _HeartbeatPayload_desiredRevision(ctx context.Contex
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HeartbeatPayload_desiredRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "Int64")
 }
@@ -18692,6 +18899,7 @@ func (ec *executionContext) _HeartbeatPayload_reportSequence(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HeartbeatPayload_reportSequence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "Int64")
 }
@@ -18715,6 +18923,7 @@ func (ec *executionContext) _HeartbeatPayload_peers(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_HeartbeatPayload_peers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "String")
 }
@@ -18738,6 +18947,7 @@ func (ec *executionContext) _Image_name(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
 }
@@ -18761,6 +18971,7 @@ func (ec *executionContext) _Image_digest(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
 }
@@ -18784,6 +18995,7 @@ func (ec *executionContext) _Image_size(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
 }
@@ -18807,6 +19019,7 @@ func (ec *executionContext) _Image_sharedSize(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_sharedSize(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, true, true, "Int64")
 }
@@ -18830,6 +19043,7 @@ func (ec *executionContext) _Image_oci(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_oci(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Image",
@@ -18862,6 +19076,7 @@ func (ec *executionContext) _Image_unpackedSize(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_unpackedSize(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
 }
@@ -18885,6 +19100,7 @@ func (ec *executionContext) _Image_entries(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_entries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int")
 }
@@ -18908,6 +19124,7 @@ func (ec *executionContext) _Image_boot(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_boot(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Boolean")
 }
@@ -18931,6 +19148,7 @@ func (ec *executionContext) _Image_source(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_source(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
 }
@@ -18954,6 +19172,7 @@ func (ec *executionContext) _Image_importedAt(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_importedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Time")
 }
@@ -18977,6 +19196,7 @@ func (ec *executionContext) _Image_revision(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Image_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
 }
@@ -19000,6 +19220,7 @@ func (ec *executionContext) _ImageConfig_entrypoint(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -19023,6 +19244,7 @@ func (ec *executionContext) _ImageConfig_command(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -19046,6 +19268,7 @@ func (ec *executionContext) _ImageConfig_envNames(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -19069,6 +19292,7 @@ func (ec *executionContext) _ImageConfig_user(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -19092,6 +19316,7 @@ func (ec *executionContext) _ImageConfig_dir(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -19115,6 +19340,7 @@ func (ec *executionContext) _ImageConfig_stopSignal(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -19138,6 +19364,7 @@ func (ec *executionContext) _ImageConfig_ports(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConfig",
@@ -19170,6 +19397,7 @@ func (ec *executionContext) _ImageConfig_volumes(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -19193,6 +19421,7 @@ func (ec *executionContext) _ImageConfig_labels(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "Map")
 }
@@ -19216,6 +19445,7 @@ func (ec *executionContext) _ImageConfig_check(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConfig_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConfig",
@@ -19248,6 +19478,7 @@ func (ec *executionContext) _ImageConnection_edges(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConnection",
@@ -19280,6 +19511,7 @@ func (ec *executionContext) _ImageConnection_pageInfo(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConnection",
@@ -19312,6 +19544,7 @@ func (ec *executionContext) _ImageConnection_totalCount(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConnection", field, true, false, "Int")
 }
@@ -19335,6 +19568,7 @@ func (ec *executionContext) _ImageEdge_cursor(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageEdge", field, false, false, "String")
 }
@@ -19358,6 +19592,7 @@ func (ec *executionContext) _ImageEdge_node(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageEdge",
@@ -19390,6 +19625,7 @@ func (ec *executionContext) _ImageLayer_digest(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageLayer_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageLayer", field, false, false, "String")
 }
@@ -19413,6 +19649,7 @@ func (ec *executionContext) _ImageLayer_size(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageLayer_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageLayer", field, false, false, "Int64")
 }
@@ -19436,6 +19673,7 @@ func (ec *executionContext) _ImagePort_port(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePort_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePort", field, false, false, "Int")
 }
@@ -19459,6 +19697,7 @@ func (ec *executionContext) _ImagePort_protocol(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePort_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePort", field, false, false, "PortProtocol")
 }
@@ -19482,6 +19721,7 @@ func (ec *executionContext) _ImagePull_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePull_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
 }
@@ -19505,6 +19745,7 @@ func (ec *executionContext) _ImagePull_reference(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePull_reference(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
 }
@@ -19528,6 +19769,7 @@ func (ec *executionContext) _ImagePull_bytes(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePull_bytes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "Int64")
 }
@@ -19551,6 +19793,7 @@ func (ec *executionContext) _ImagePull_total(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePull_total(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "Int64")
 }
@@ -19574,6 +19817,7 @@ func (ec *executionContext) _ImagePull_problem(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePull_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
 }
@@ -19597,6 +19841,7 @@ func (ec *executionContext) _ImagePull_image(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImagePull_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImagePull",
@@ -19629,6 +19874,7 @@ func (ec *executionContext) _ImageTag_digest(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageTag_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageTag", field, false, false, "String")
 }
@@ -19652,6 +19898,7 @@ func (ec *executionContext) _ImageTag_problem(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ImageTag_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageTag", field, false, false, "String")
 }
@@ -19675,6 +19922,7 @@ func (ec *executionContext) _Instance_id(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "ID")
 }
@@ -19698,6 +19946,7 @@ func (ec *executionContext) _Instance_name(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -19721,6 +19970,7 @@ func (ec *executionContext) _Instance_node(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -19753,6 +20003,7 @@ func (ec *executionContext) _Instance_type(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "InstanceType")
 }
@@ -19776,6 +20027,7 @@ func (ec *executionContext) _Instance_cpuLimit(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -19799,6 +20051,7 @@ func (ec *executionContext) _Instance_memLimitMb(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -19822,6 +20075,7 @@ func (ec *executionContext) _Instance_baseImage(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_baseImage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -19845,6 +20099,7 @@ func (ec *executionContext) _Instance_imageDigest(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_imageDigest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -19868,6 +20123,7 @@ func (ec *executionContext) _Instance_entrypoint(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -19891,6 +20147,7 @@ func (ec *executionContext) _Instance_capabilities(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_capabilities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, true, false, "String")
 }
@@ -19914,6 +20171,7 @@ func (ec *executionContext) _Instance_command(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -19937,6 +20195,7 @@ func (ec *executionContext) _Instance_envNames(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -19960,6 +20219,7 @@ func (ec *executionContext) _Instance_labels(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Map")
 }
@@ -19983,6 +20243,7 @@ func (ec *executionContext) _Instance_nodeSelector(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_nodeSelector(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Map")
 }
@@ -20006,6 +20267,7 @@ func (ec *executionContext) _Instance_volumes(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -20038,6 +20300,7 @@ func (ec *executionContext) _Instance_diskLimitMb(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_diskLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -20061,6 +20324,7 @@ func (ec *executionContext) _Instance_status(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "InstanceStatus")
 }
@@ -20084,6 +20348,7 @@ func (ec *executionContext) _Instance_statusReason(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -20107,6 +20372,7 @@ func (ec *executionContext) _Instance_unhealthyBecause(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_unhealthyBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -20140,6 +20406,7 @@ func (ec *executionContext) _Instance_pendingBecause(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_pendingBecause(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -20183,6 +20450,7 @@ func (ec *executionContext) _Instance_desired(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "DesiredStatus")
 }
@@ -20206,6 +20474,7 @@ func (ec *executionContext) _Instance_generation(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int64")
 }
@@ -20229,6 +20498,7 @@ func (ec *executionContext) _Instance_machine(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -20252,6 +20522,7 @@ func (ec *executionContext) _Instance_addr(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -20275,6 +20546,7 @@ func (ec *executionContext) _Instance_pid(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_pid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -20298,6 +20570,7 @@ func (ec *executionContext) _Instance_exitCode(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -20321,6 +20594,7 @@ func (ec *executionContext) _Instance_output(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -20344,6 +20618,7 @@ func (ec *executionContext) _Instance_usage(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_usage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -20376,6 +20651,7 @@ func (ec *executionContext) _Instance_createdAt(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -20399,6 +20675,7 @@ func (ec *executionContext) _Instance_startedAt(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -20422,6 +20699,7 @@ func (ec *executionContext) _Instance_endedAt(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -20445,6 +20723,7 @@ func (ec *executionContext) _Instance_terminatedAt(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_terminatedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -20468,6 +20747,7 @@ func (ec *executionContext) _Instance_queueDeadline(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_queueDeadline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -20491,6 +20771,7 @@ func (ec *executionContext) _Instance_drainUntil(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_drainUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -20514,6 +20795,7 @@ func (ec *executionContext) _Instance_revision(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int64")
 }
@@ -20538,6 +20820,7 @@ func (ec *executionContext) _Instance_changes(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Instance_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -20581,6 +20864,7 @@ func (ec *executionContext) _InstanceChange_type(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "EventType")
 }
@@ -20604,6 +20888,7 @@ func (ec *executionContext) _InstanceChange_cursor(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, true, false, "Cursor")
 }
@@ -20627,6 +20912,7 @@ func (ec *executionContext) _InstanceChange_revision(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "Int64")
 }
@@ -20650,6 +20936,7 @@ func (ec *executionContext) _InstanceChange_at(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "Time")
 }
@@ -20673,6 +20960,7 @@ func (ec *executionContext) _InstanceChange_kind(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, true, false, "ChangeKind")
 }
@@ -20696,6 +20984,7 @@ func (ec *executionContext) _InstanceChange_reason(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -20719,6 +21008,7 @@ func (ec *executionContext) _InstanceChange_actor(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -20742,6 +21032,7 @@ func (ec *executionContext) _InstanceChange_actorKey(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "ID")
 }
@@ -20765,6 +21056,7 @@ func (ec *executionContext) _InstanceChange_actorAddr(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -20788,6 +21080,7 @@ func (ec *executionContext) _InstanceChange_previousStatus(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -20811,6 +21104,7 @@ func (ec *executionContext) _InstanceChange_status(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -20834,6 +21128,7 @@ func (ec *executionContext) _InstanceChange_left(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "Boolean")
 }
@@ -20857,6 +21152,7 @@ func (ec *executionContext) _InstanceChange_instance(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceChange_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceChange",
@@ -20889,6 +21185,7 @@ func (ec *executionContext) _InstanceConnection_edges(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceConnection",
@@ -20921,6 +21218,7 @@ func (ec *executionContext) _InstanceConnection_pageInfo(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceConnection",
@@ -20953,6 +21251,7 @@ func (ec *executionContext) _InstanceConnection_totalCount(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceConnection", field, true, false, "Int")
 }
@@ -20976,6 +21275,7 @@ func (ec *executionContext) _InstanceEdge_cursor(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceEdge", field, false, false, "String")
 }
@@ -20999,6 +21299,7 @@ func (ec *executionContext) _InstanceEdge_node(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceEdge",
@@ -21031,6 +21332,7 @@ func (ec *executionContext) _InstanceTypeInfo_type(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceTypeInfo_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "InstanceType")
 }
@@ -21054,6 +21356,7 @@ func (ec *executionContext) _InstanceTypeInfo_cpuLimit(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceTypeInfo_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "Int")
 }
@@ -21077,6 +21380,7 @@ func (ec *executionContext) _InstanceTypeInfo_memLimitMb(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_InstanceTypeInfo_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "Int")
 }
@@ -21100,6 +21404,7 @@ func (ec *executionContext) _JoinNodePayload_nodeUid(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinNodePayload_nodeUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "ID")
 }
@@ -21123,6 +21428,7 @@ func (ec *executionContext) _JoinNodePayload_key(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinNodePayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "String")
 }
@@ -21146,6 +21452,7 @@ func (ec *executionContext) _JoinNodePayload_certificate(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinNodePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "String")
 }
@@ -21169,6 +21476,7 @@ func (ec *executionContext) _JoinNodePayload_ca(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinNodePayload_ca(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "String")
 }
@@ -21192,6 +21500,7 @@ func (ec *executionContext) _JoinNodePayload_revision(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "Int64")
 }
@@ -21215,6 +21524,7 @@ func (ec *executionContext) _JoinToken_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "ID")
 }
@@ -21238,6 +21548,7 @@ func (ec *executionContext) _JoinToken_role(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, true, true, "NodeRole")
 }
@@ -21261,6 +21572,7 @@ func (ec *executionContext) _JoinToken_labels(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Map")
 }
@@ -21284,6 +21596,7 @@ func (ec *executionContext) _JoinToken_uses(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_uses(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Int")
 }
@@ -21307,6 +21620,7 @@ func (ec *executionContext) _JoinToken_used(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_used(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "JoinToken",
@@ -21339,6 +21653,7 @@ func (ec *executionContext) _JoinToken_createdAt(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Time")
 }
@@ -21362,6 +21677,7 @@ func (ec *executionContext) _JoinToken_createdBy(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_createdBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "String")
 }
@@ -21385,6 +21701,7 @@ func (ec *executionContext) _JoinToken_expiresAt(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_JoinToken_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Time")
 }
@@ -21408,6 +21725,7 @@ func (ec *executionContext) _KeyScope_nodes(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_KeyScope_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
 }
@@ -21431,6 +21749,7 @@ func (ec *executionContext) _KeyScope_clusters(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_KeyScope_clusters(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
 }
@@ -21454,6 +21773,7 @@ func (ec *executionContext) _KeyScope_services(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_KeyScope_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
 }
@@ -21477,6 +21797,7 @@ func (ec *executionContext) _LabelInstancePayload_instance(ctx context.Context, 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_LabelInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LabelInstancePayload",
@@ -21509,6 +21830,7 @@ func (ec *executionContext) _LabelInstancePayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LabelInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LabelInstancePayload", field, false, false, "Int64")
 }
@@ -21532,6 +21854,7 @@ func (ec *executionContext) _LabelNodePayload_node(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_LabelNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LabelNodePayload",
@@ -21564,6 +21887,7 @@ func (ec *executionContext) _LabelNodePayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LabelNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LabelNodePayload", field, false, false, "Int64")
 }
@@ -21587,6 +21911,7 @@ func (ec *executionContext) _LaunchInstancePayload_instance(ctx context.Context,
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_LaunchInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LaunchInstancePayload",
@@ -21619,6 +21944,7 @@ func (ec *executionContext) _LaunchInstancePayload_revision(ctx context.Context,
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LaunchInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LaunchInstancePayload", field, false, false, "Int64")
 }
@@ -21642,6 +21968,7 @@ func (ec *executionContext) _LogPiece_text(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "String")
 }
@@ -21665,6 +21992,7 @@ func (ec *executionContext) _LogPiece_place(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_place(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "String")
 }
@@ -21688,6 +22016,7 @@ func (ec *executionContext) _LogPiece_generation(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Int64")
 }
@@ -21711,6 +22040,7 @@ func (ec *executionContext) _LogPiece_offset(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_offset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Int64")
 }
@@ -21734,6 +22064,7 @@ func (ec *executionContext) _LogPiece_skipped(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_skipped(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Int64")
 }
@@ -21757,6 +22088,7 @@ func (ec *executionContext) _LogPiece_incomplete(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_incomplete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Boolean")
 }
@@ -21780,6 +22112,7 @@ func (ec *executionContext) _LogPiece_end(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogPiece_end(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Boolean")
 }
@@ -21803,6 +22136,7 @@ func (ec *executionContext) _LogRequest_machine(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogRequest_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "String")
 }
@@ -21826,6 +22160,7 @@ func (ec *executionContext) _LogRequest_process(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogRequest_process(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "String")
 }
@@ -21849,6 +22184,7 @@ func (ec *executionContext) _LogRequest_offset(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogRequest_offset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int64")
 }
@@ -21872,6 +22208,7 @@ func (ec *executionContext) _LogRequest_tail(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogRequest_tail(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int")
 }
@@ -21895,6 +22232,7 @@ func (ec *executionContext) _LogRequest_limit(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogRequest_limit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int")
 }
@@ -21918,6 +22256,7 @@ func (ec *executionContext) _LogRequest_wait(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogRequest_wait(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Boolean")
 }
@@ -21941,6 +22280,7 @@ func (ec *executionContext) _LoginRegistryPayload_login(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_LoginRegistryPayload_login(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LoginRegistryPayload",
@@ -21973,6 +22313,7 @@ func (ec *executionContext) _LoginRegistryPayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LoginRegistryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LoginRegistryPayload", field, false, false, "Int64")
 }
@@ -21996,6 +22337,7 @@ func (ec *executionContext) _LogoutRegistryPayload_login(ctx context.Context, fi
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogoutRegistryPayload_login(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LogoutRegistryPayload",
@@ -22028,6 +22370,7 @@ func (ec *executionContext) _LogoutRegistryPayload_revision(ctx context.Context,
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_LogoutRegistryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogoutRegistryPayload", field, false, false, "Int64")
 }
@@ -22070,6 +22413,7 @@ func (ec *executionContext) _Mutation_registerNode(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_registerNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22132,6 +22476,7 @@ func (ec *executionContext) _Mutation_heartbeat(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_heartbeat(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22194,6 +22539,7 @@ func (ec *executionContext) _Mutation_reportInstances(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_reportInstances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22256,6 +22602,7 @@ func (ec *executionContext) _Mutation_answerAgentRequest(ctx context.Context, fi
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_answerAgentRequest(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22318,6 +22665,7 @@ func (ec *executionContext) _Mutation_cordonNode(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_cordonNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22380,6 +22728,7 @@ func (ec *executionContext) _Mutation_uncordonNode(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_uncordonNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22442,6 +22791,7 @@ func (ec *executionContext) _Mutation_drainNode(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_drainNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22504,6 +22854,7 @@ func (ec *executionContext) _Mutation_labelNode(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_labelNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22566,6 +22917,7 @@ func (ec *executionContext) _Mutation_labelInstance(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_labelInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22628,6 +22980,7 @@ func (ec *executionContext) _Mutation_removeNode(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_removeNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22690,6 +23043,7 @@ func (ec *executionContext) _Mutation_forgetNode(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_forgetNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22752,6 +23106,7 @@ func (ec *executionContext) _Mutation_releaseBrake(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_releaseBrake(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22814,6 +23169,7 @@ func (ec *executionContext) _Mutation_launchInstance(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_launchInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22876,6 +23232,7 @@ func (ec *executionContext) _Mutation_startInstance(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_startInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -22938,6 +23295,7 @@ func (ec *executionContext) _Mutation_stopInstance(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_stopInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23000,6 +23358,7 @@ func (ec *executionContext) _Mutation_restartInstance(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_restartInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23062,6 +23421,7 @@ func (ec *executionContext) _Mutation_removeImage(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_removeImage(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23124,6 +23484,7 @@ func (ec *executionContext) _Mutation_pullImage(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_pullImage(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23186,6 +23547,7 @@ func (ec *executionContext) _Mutation_loginRegistry(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_loginRegistry(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23248,6 +23610,7 @@ func (ec *executionContext) _Mutation_logoutRegistry(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_logoutRegistry(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23310,6 +23673,7 @@ func (ec *executionContext) _Mutation_removeVolume(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_removeVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23372,6 +23736,7 @@ func (ec *executionContext) _Mutation_deployService(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_deployService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23434,6 +23799,7 @@ func (ec *executionContext) _Mutation_registerService(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_registerService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23496,6 +23862,7 @@ func (ec *executionContext) _Mutation_startService(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_startService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23558,6 +23925,7 @@ func (ec *executionContext) _Mutation_stopService(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_stopService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23620,6 +23988,7 @@ func (ec *executionContext) _Mutation_restartService(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_restartService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23682,6 +24051,7 @@ func (ec *executionContext) _Mutation_removeService(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_removeService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23744,6 +24114,7 @@ func (ec *executionContext) _Mutation_register(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_register(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23806,6 +24177,7 @@ func (ec *executionContext) _Mutation_deregister(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_deregister(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23868,6 +24240,7 @@ func (ec *executionContext) _Mutation_verifyFeed(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_verifyFeed(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23930,6 +24303,7 @@ func (ec *executionContext) _Mutation_reportCheck(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_reportCheck(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -23992,6 +24366,7 @@ func (ec *executionContext) _Mutation_createAccessKey(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_createAccessKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -24054,6 +24429,7 @@ func (ec *executionContext) _Mutation_revokeAccessKey(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_revokeAccessKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -24116,6 +24492,7 @@ func (ec *executionContext) _Mutation_rotateAccessKey(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_rotateAccessKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -24178,6 +24555,7 @@ func (ec *executionContext) _Mutation_createJoinToken(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_createJoinToken(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -24240,6 +24618,7 @@ func (ec *executionContext) _Mutation_revokeJoinToken(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_revokeJoinToken(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -24302,6 +24681,7 @@ func (ec *executionContext) _Mutation_joinNode(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_joinNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -24364,6 +24744,7 @@ func (ec *executionContext) _Mutation_rotateCertificateAuthority(ctx context.Con
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_rotateCertificateAuthority(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -24426,6 +24807,7 @@ func (ec *executionContext) _Mutation_renewCertificate(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_renewCertificate(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -24488,6 +24870,7 @@ func (ec *executionContext) _Mutation_createSignIn(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_createSignIn(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -24550,6 +24933,7 @@ func (ec *executionContext) _Mutation_adoptInstance(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_adoptInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -24612,6 +24996,7 @@ func (ec *executionContext) _Mutation_terminateInstance(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Mutation_terminateInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -24655,6 +25040,7 @@ func (ec *executionContext) _Node_id(ctx context.Context, field graphql.Collecte
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "ID")
 }
@@ -24678,6 +25064,7 @@ func (ec *executionContext) _Node_uid(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "ID")
 }
@@ -24701,6 +25088,7 @@ func (ec *executionContext) _Node_hostname(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_hostname(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -24724,6 +25112,7 @@ func (ec *executionContext) _Node_addr(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -24747,6 +25136,7 @@ func (ec *executionContext) _Node_port(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int")
 }
@@ -24770,6 +25160,7 @@ func (ec *executionContext) _Node_secure(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_secure(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
@@ -24793,6 +25184,7 @@ func (ec *executionContext) _Node_role(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "NodeRole")
 }
@@ -24816,6 +25208,7 @@ func (ec *executionContext) _Node_cpuCount(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_cpuCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int")
 }
@@ -24839,6 +25232,7 @@ func (ec *executionContext) _Node_memoryMb(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int")
 }
@@ -24862,6 +25256,7 @@ func (ec *executionContext) _Node_status(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "NodeStatus")
 }
@@ -24885,6 +25280,7 @@ func (ec *executionContext) _Node_statusReason(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -24908,6 +25304,7 @@ func (ec *executionContext) _Node_statusSince(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_statusSince(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Time")
 }
@@ -24931,6 +25328,7 @@ func (ec *executionContext) _Node_unhealthyBecause(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_unhealthyBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -24963,6 +25361,7 @@ func (ec *executionContext) _Node_schedulable(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_schedulable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
@@ -24986,6 +25385,7 @@ func (ec *executionContext) _Node_drain(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_drain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -25018,6 +25418,7 @@ func (ec *executionContext) _Node_labels(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Map")
 }
@@ -25041,6 +25442,7 @@ func (ec *executionContext) _Node_lastSeen(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_lastSeen(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, true, true, "Time")
 }
@@ -25064,6 +25466,7 @@ func (ec *executionContext) _Node_incarnation(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_incarnation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int64")
 }
@@ -25087,6 +25490,7 @@ func (ec *executionContext) _Node_version(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -25110,6 +25514,7 @@ func (ec *executionContext) _Node_bootId(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_bootId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -25133,6 +25538,7 @@ func (ec *executionContext) _Node_images(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_images(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -25156,6 +25562,7 @@ func (ec *executionContext) _Node_volumes(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -25188,6 +25595,7 @@ func (ec *executionContext) _Node_hostPaths(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_hostPaths(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -25211,6 +25619,7 @@ func (ec *executionContext) _Node_diskLimits(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_diskLimits(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
@@ -25234,6 +25643,7 @@ func (ec *executionContext) _Node_features(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_features(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -25257,6 +25667,7 @@ func (ec *executionContext) _Node_conditions(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_conditions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -25289,6 +25700,7 @@ func (ec *executionContext) _Node_subnet(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -25312,6 +25724,7 @@ func (ec *executionContext) _Node_desiredRevision(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_desiredRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, true, true, "Int64")
 }
@@ -25335,6 +25748,7 @@ func (ec *executionContext) _Node_registeredAt(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_registeredAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Time")
 }
@@ -25358,6 +25772,7 @@ func (ec *executionContext) _Node_revision(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int64")
 }
@@ -25381,6 +25796,7 @@ func (ec *executionContext) _Node_allocated(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_allocated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -25413,6 +25829,7 @@ func (ec *executionContext) _Node_free(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_free(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -25445,6 +25862,7 @@ func (ec *executionContext) _Node_usage(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_usage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -25478,6 +25896,7 @@ func (ec *executionContext) _Node_instances(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_instances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -25522,6 +25941,7 @@ func (ec *executionContext) _Node_changes(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Node_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -25565,6 +25985,7 @@ func (ec *executionContext) _NodeChange_type(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "EventType")
 }
@@ -25588,6 +26009,7 @@ func (ec *executionContext) _NodeChange_cursor(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, true, false, "Cursor")
 }
@@ -25611,6 +26033,7 @@ func (ec *executionContext) _NodeChange_revision(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "Int64")
 }
@@ -25634,6 +26057,7 @@ func (ec *executionContext) _NodeChange_at(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "Time")
 }
@@ -25657,6 +26081,7 @@ func (ec *executionContext) _NodeChange_kind(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, true, false, "ChangeKind")
 }
@@ -25680,6 +26105,7 @@ func (ec *executionContext) _NodeChange_reason(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -25703,6 +26129,7 @@ func (ec *executionContext) _NodeChange_actor(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -25726,6 +26153,7 @@ func (ec *executionContext) _NodeChange_actorKey(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "ID")
 }
@@ -25749,6 +26177,7 @@ func (ec *executionContext) _NodeChange_actorAddr(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -25772,6 +26201,7 @@ func (ec *executionContext) _NodeChange_previousStatus(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -25795,6 +26225,7 @@ func (ec *executionContext) _NodeChange_status(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -25818,6 +26249,7 @@ func (ec *executionContext) _NodeChange_left(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "Boolean")
 }
@@ -25841,6 +26273,7 @@ func (ec *executionContext) _NodeChange_node(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeChange_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeChange",
@@ -25873,6 +26306,7 @@ func (ec *executionContext) _NodeCondition_node(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "ID")
 }
@@ -25896,6 +26330,7 @@ func (ec *executionContext) _NodeCondition_code(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_code(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -25919,6 +26354,7 @@ func (ec *executionContext) _NodeCondition_message(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -25942,6 +26378,7 @@ func (ec *executionContext) _NodeCondition_fix(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_fix(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -25965,6 +26402,7 @@ func (ec *executionContext) _NodeCondition_object(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_object(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -25988,6 +26426,7 @@ func (ec *executionContext) _NodeCondition_notice(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_notice(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "Boolean")
 }
@@ -26011,6 +26450,7 @@ func (ec *executionContext) _NodeCondition_since(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeCondition_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "Time")
 }
@@ -26034,6 +26474,7 @@ func (ec *executionContext) _NodeConnection_edges(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeConnection",
@@ -26066,6 +26507,7 @@ func (ec *executionContext) _NodeConnection_pageInfo(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeConnection",
@@ -26098,6 +26540,7 @@ func (ec *executionContext) _NodeConnection_totalCount(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeConnection", field, true, false, "Int")
 }
@@ -26121,6 +26564,7 @@ func (ec *executionContext) _NodeEdge_cursor(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeEdge", field, false, false, "String")
 }
@@ -26144,6 +26588,7 @@ func (ec *executionContext) _NodeEdge_node(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_NodeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeEdge",
@@ -26176,6 +26621,7 @@ func (ec *executionContext) _OCIImage_reference(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_OCIImage_reference(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("OCIImage", field, false, false, "String")
 }
@@ -26199,6 +26645,7 @@ func (ec *executionContext) _OCIImage_architectures(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_OCIImage_architectures(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("OCIImage", field, false, false, "String")
 }
@@ -26222,6 +26669,7 @@ func (ec *executionContext) _OCIImage_config(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_OCIImage_config(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "OCIImage",
@@ -26254,6 +26702,7 @@ func (ec *executionContext) _OCIImage_layers(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_OCIImage_layers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "OCIImage",
@@ -26286,6 +26735,7 @@ func (ec *executionContext) _PageInfo_hasNextPage(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PageInfo_hasNextPage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "Boolean")
 }
@@ -26309,6 +26759,7 @@ func (ec *executionContext) _PageInfo_hasPreviousPage(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PageInfo_hasPreviousPage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "Boolean")
 }
@@ -26332,6 +26783,7 @@ func (ec *executionContext) _PageInfo_startCursor(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_PageInfo_startCursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "String")
 }
@@ -26355,6 +26807,7 @@ func (ec *executionContext) _PageInfo_endCursor(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_PageInfo_endCursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "String")
 }
@@ -26378,6 +26831,7 @@ func (ec *executionContext) _Peer_id(ctx context.Context, field graphql.Collecte
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peer_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peer", field, false, false, "ID")
 }
@@ -26401,6 +26855,7 @@ func (ec *executionContext) _Peer_addr(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peer_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peer", field, false, false, "String")
 }
@@ -26424,6 +26879,7 @@ func (ec *executionContext) _Peer_subnet(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peer_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peer", field, false, false, "String")
 }
@@ -26447,6 +26903,7 @@ func (ec *executionContext) _PeerChanges_tag(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PeerChanges_tag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
 }
@@ -26470,6 +26927,7 @@ func (ec *executionContext) _PeerChanges_network(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PeerChanges_network(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
 }
@@ -26493,6 +26951,7 @@ func (ec *executionContext) _PeerChanges_subnet(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PeerChanges_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
 }
@@ -26516,6 +26975,7 @@ func (ec *executionContext) _PeerChanges_complete(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PeerChanges_complete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "Boolean")
 }
@@ -26539,6 +26999,7 @@ func (ec *executionContext) _PeerChanges_nodes(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PeerChanges_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "PeerChanges",
@@ -26571,6 +27032,7 @@ func (ec *executionContext) _PeerChanges_gone(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PeerChanges_gone(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "ID")
 }
@@ -26594,6 +27056,7 @@ func (ec *executionContext) _Peers_tag(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peers_tag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
 }
@@ -26617,6 +27080,7 @@ func (ec *executionContext) _Peers_network(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peers_network(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
 }
@@ -26640,6 +27104,7 @@ func (ec *executionContext) _Peers_subnet(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peers_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
 }
@@ -26663,6 +27128,7 @@ func (ec *executionContext) _Peers_nodes(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Peers_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Peers",
@@ -26695,6 +27161,7 @@ func (ec *executionContext) _Published_port(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Published_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Published", field, false, false, "Int")
 }
@@ -26718,6 +27185,7 @@ func (ec *executionContext) _Published_protocol(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Published_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Published", field, false, false, "PortProtocol")
 }
@@ -26741,6 +27209,7 @@ func (ec *executionContext) _Published_address(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Published_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Published", field, false, false, "String")
 }
@@ -26764,6 +27233,7 @@ func (ec *executionContext) _PullImagePayload_pull(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_PullImagePayload_pull(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "PullImagePayload",
@@ -26796,6 +27266,7 @@ func (ec *executionContext) _PullImagePayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_PullImagePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PullImagePayload", field, false, false, "Int64")
 }
@@ -26838,6 +27309,7 @@ func (ec *executionContext) _Query_node(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_node(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -26900,6 +27372,7 @@ func (ec *executionContext) _Query_nodes(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_nodes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -26962,6 +27435,7 @@ func (ec *executionContext) _Query_instance(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_instance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27024,6 +27498,7 @@ func (ec *executionContext) _Query_instances(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_instances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27085,6 +27560,7 @@ func (ec *executionContext) _Query_instanceTypes(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_instanceTypes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27135,6 +27611,7 @@ func (ec *executionContext) _Query_clusterHealth(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_clusterHealth(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27186,6 +27663,7 @@ func (ec *executionContext) _Query_image(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_image(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27248,6 +27726,7 @@ func (ec *executionContext) _Query_imageTag(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_imageTag(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27310,6 +27789,7 @@ func (ec *executionContext) _Query_storedLayers(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_storedLayers(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27371,6 +27851,7 @@ func (ec *executionContext) _Query_registryLogins(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_registryLogins(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27422,6 +27903,7 @@ func (ec *executionContext) _Query_images(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_images(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27484,6 +27966,7 @@ func (ec *executionContext) _Query_service(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_service(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27546,6 +28029,7 @@ func (ec *executionContext) _Query_services(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_services(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27608,6 +28092,7 @@ func (ec *executionContext) _Query_registrations(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_registrations(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27670,6 +28155,7 @@ func (ec *executionContext) _Query_volumes(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_volumes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27732,6 +28218,7 @@ func (ec *executionContext) _Query_changes(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27793,6 +28280,7 @@ func (ec *executionContext) _Query_serverInfo(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_serverInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27843,6 +28331,7 @@ func (ec *executionContext) _Query_whoami(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_whoami(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27894,6 +28383,7 @@ func (ec *executionContext) _Query_accessKeys(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_accessKeys(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -27955,6 +28445,7 @@ func (ec *executionContext) _Query_joinTokens(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_joinTokens(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -28005,6 +28496,7 @@ func (ec *executionContext) _Query_certificateAuthorities(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_certificateAuthorities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -28056,6 +28548,7 @@ func (ec *executionContext) _Query_auditLog(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_auditLog(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -28118,6 +28611,7 @@ func (ec *executionContext) _Query_assignments(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_assignments(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -28180,6 +28674,7 @@ func (ec *executionContext) _Query_peers(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_peers(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -28242,6 +28737,7 @@ func (ec *executionContext) _Query_peerChanges(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query_peerChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -28286,6 +28782,7 @@ func (ec *executionContext) _Query___type(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query___type(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -28329,6 +28826,7 @@ func (ec *executionContext) _Query___schema(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Query___schema(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -28361,6 +28859,7 @@ func (ec *executionContext) _Refusal_node(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Refusal_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "ID")
 }
@@ -28384,6 +28883,7 @@ func (ec *executionContext) _Refusal_reason(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Refusal_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "String")
 }
@@ -28407,6 +28907,7 @@ func (ec *executionContext) _Refusal_need(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Refusal_need(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "Int")
 }
@@ -28430,6 +28931,7 @@ func (ec *executionContext) _Refusal_have(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Refusal_have(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "Int")
 }
@@ -28453,6 +28955,7 @@ func (ec *executionContext) _RegisterNodePayload_node(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterNodePayload",
@@ -28485,6 +28988,7 @@ func (ec *executionContext) _RegisterNodePayload_server(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterNodePayload_server(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterNodePayload",
@@ -28517,6 +29021,7 @@ func (ec *executionContext) _RegisterNodePayload_remove(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterNodePayload_remove(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterNodePayload", field, false, false, "String")
 }
@@ -28540,6 +29045,7 @@ func (ec *executionContext) _RegisterNodePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterNodePayload", field, false, false, "Int64")
 }
@@ -28563,6 +29069,7 @@ func (ec *executionContext) _RegisterPayload_registration(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterPayload_registration(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterPayload",
@@ -28595,6 +29102,7 @@ func (ec *executionContext) _RegisterPayload_revision(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterPayload", field, false, false, "Int64")
 }
@@ -28618,6 +29126,7 @@ func (ec *executionContext) _RegisterServicePayload_service(ctx context.Context,
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterServicePayload",
@@ -28650,6 +29159,7 @@ func (ec *executionContext) _RegisterServicePayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegisterServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterServicePayload", field, false, false, "Int64")
 }
@@ -28673,6 +29183,7 @@ func (ec *executionContext) _Registration_key(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "ID")
 }
@@ -28696,6 +29207,7 @@ func (ec *executionContext) _Registration_cluster(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_cluster(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -28719,6 +29231,7 @@ func (ec *executionContext) _Registration_protocol(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -28742,6 +29255,7 @@ func (ec *executionContext) _Registration_service(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -28765,6 +29279,7 @@ func (ec *executionContext) _Registration_address(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -28788,6 +29303,7 @@ func (ec *executionContext) _Registration_port(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Int")
 }
@@ -28811,6 +29327,7 @@ func (ec *executionContext) _Registration_priority(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_priority(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Int")
 }
@@ -28834,6 +29351,7 @@ func (ec *executionContext) _Registration_annotations(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_annotations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Map")
 }
@@ -28857,6 +29375,7 @@ func (ec *executionContext) _Registration_ttl(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_ttl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, true, true, "String")
 }
@@ -28880,6 +29399,7 @@ func (ec *executionContext) _Registration_own(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_own(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Boolean")
 }
@@ -28903,6 +29423,7 @@ func (ec *executionContext) _Registration_origin(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_origin(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -28926,6 +29447,7 @@ func (ec *executionContext) _Registration_owners(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_owners(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -28949,6 +29471,7 @@ func (ec *executionContext) _Registration_status(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "EntryStatus")
 }
@@ -28972,6 +29495,7 @@ func (ec *executionContext) _Registration_stale(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_stale(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, true, true, "Boolean")
 }
@@ -28995,6 +29519,7 @@ func (ec *executionContext) _Registration_registeredAt(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_registeredAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Time")
 }
@@ -29018,6 +29543,7 @@ func (ec *executionContext) _Registration_revision(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registration_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Int64")
 }
@@ -29041,6 +29567,7 @@ func (ec *executionContext) _RegistrationChange_type(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "EventType")
 }
@@ -29064,6 +29591,7 @@ func (ec *executionContext) _RegistrationChange_cursor(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, true, false, "Cursor")
 }
@@ -29087,6 +29615,7 @@ func (ec *executionContext) _RegistrationChange_revision(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "Int64")
 }
@@ -29110,6 +29639,7 @@ func (ec *executionContext) _RegistrationChange_at(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "Time")
 }
@@ -29133,6 +29663,7 @@ func (ec *executionContext) _RegistrationChange_kind(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, true, false, "ChangeKind")
 }
@@ -29156,6 +29687,7 @@ func (ec *executionContext) _RegistrationChange_reason(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -29179,6 +29711,7 @@ func (ec *executionContext) _RegistrationChange_actor(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -29202,6 +29735,7 @@ func (ec *executionContext) _RegistrationChange_actorKey(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "ID")
 }
@@ -29225,6 +29759,7 @@ func (ec *executionContext) _RegistrationChange_actorAddr(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -29248,6 +29783,7 @@ func (ec *executionContext) _RegistrationChange_previousStatus(ctx context.Conte
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -29271,6 +29807,7 @@ func (ec *executionContext) _RegistrationChange_status(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -29294,6 +29831,7 @@ func (ec *executionContext) _RegistrationChange_left(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "Boolean")
 }
@@ -29317,6 +29855,7 @@ func (ec *executionContext) _RegistrationChange_registration(ctx context.Context
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationChange_registration(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegistrationChange",
@@ -29349,6 +29888,7 @@ func (ec *executionContext) _RegistrationSpec_cluster(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_cluster(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -29372,6 +29912,7 @@ func (ec *executionContext) _RegistrationSpec_protocol(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -29395,6 +29936,7 @@ func (ec *executionContext) _RegistrationSpec_service(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -29418,6 +29960,7 @@ func (ec *executionContext) _RegistrationSpec_address(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -29441,6 +29984,7 @@ func (ec *executionContext) _RegistrationSpec_port(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Int")
 }
@@ -29464,6 +30008,7 @@ func (ec *executionContext) _RegistrationSpec_priority(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_priority(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Int")
 }
@@ -29487,6 +30032,7 @@ func (ec *executionContext) _RegistrationSpec_annotations(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_annotations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Map")
 }
@@ -29510,6 +30056,7 @@ func (ec *executionContext) _RegistrationSpec_ttl(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistrationSpec_ttl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Duration")
 }
@@ -29533,6 +30080,7 @@ func (ec *executionContext) _Registrations_entries(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registrations_entries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Registrations",
@@ -29565,6 +30113,7 @@ func (ec *executionContext) _Registrations_complete(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registrations_complete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registrations", field, false, false, "Boolean")
 }
@@ -29588,6 +30137,7 @@ func (ec *executionContext) _Registrations_asOf(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registrations_asOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registrations", field, false, false, "Time")
 }
@@ -29611,6 +30161,7 @@ func (ec *executionContext) _Registrations_revision(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Registrations_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registrations", field, false, false, "Int64")
 }
@@ -29634,6 +30185,7 @@ func (ec *executionContext) _RegistryLogin_host(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistryLogin_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "String")
 }
@@ -29657,6 +30209,7 @@ func (ec *executionContext) _RegistryLogin_username(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistryLogin_username(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "String")
 }
@@ -29680,6 +30233,7 @@ func (ec *executionContext) _RegistryLogin_hasCa(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistryLogin_hasCa(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistryLogin", field, true, false, "Boolean")
 }
@@ -29703,6 +30257,7 @@ func (ec *executionContext) _RegistryLogin_plainHttp(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RegistryLogin_plainHttp(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "Boolean")
 }
@@ -29726,6 +30281,7 @@ func (ec *executionContext) _ReleaseBrakePayload_brake(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseBrakePayload_brake(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseBrakePayload",
@@ -29758,6 +30314,7 @@ func (ec *executionContext) _ReleaseBrakePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReleaseBrakePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseBrakePayload", field, false, false, "Int64")
 }
@@ -29781,6 +30338,7 @@ func (ec *executionContext) _RemoveImagePayload_image(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveImagePayload_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveImagePayload",
@@ -29813,6 +30371,7 @@ func (ec *executionContext) _RemoveImagePayload_usedBy(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveImagePayload_usedBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveImagePayload", field, false, false, "Int")
 }
@@ -29836,6 +30395,7 @@ func (ec *executionContext) _RemoveImagePayload_revision(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveImagePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveImagePayload", field, false, false, "Int64")
 }
@@ -29859,6 +30419,7 @@ func (ec *executionContext) _RemoveNodePayload_node(ctx context.Context, field g
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveNodePayload",
@@ -29891,6 +30452,7 @@ func (ec *executionContext) _RemoveNodePayload_revision(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveNodePayload", field, false, false, "Int64")
 }
@@ -29914,6 +30476,7 @@ func (ec *executionContext) _RemoveServicePayload_service(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveServicePayload",
@@ -29946,6 +30509,7 @@ func (ec *executionContext) _RemoveServicePayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveServicePayload", field, false, false, "Int64")
 }
@@ -29969,6 +30533,7 @@ func (ec *executionContext) _RemoveVolumePayload_volume(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveVolumePayload_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveVolumePayload",
@@ -30001,6 +30566,7 @@ func (ec *executionContext) _RemoveVolumePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RemoveVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveVolumePayload", field, false, false, "Int64")
 }
@@ -30024,6 +30590,7 @@ func (ec *executionContext) _RenewCertificatePayload_certificate(ctx context.Con
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RenewCertificatePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RenewCertificatePayload", field, false, false, "String")
 }
@@ -30047,6 +30614,7 @@ func (ec *executionContext) _RenewCertificatePayload_ca(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RenewCertificatePayload_ca(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RenewCertificatePayload", field, false, false, "String")
 }
@@ -30070,6 +30638,7 @@ func (ec *executionContext) _ReportCheckPayload_service(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReportCheckPayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReportCheckPayload",
@@ -30102,6 +30671,7 @@ func (ec *executionContext) _ReportInstancesPayload_remove(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReportInstancesPayload_remove(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReportInstancesPayload", field, false, false, "String")
 }
@@ -30125,6 +30695,7 @@ func (ec *executionContext) _ReportInstancesPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ReportInstancesPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReportInstancesPayload", field, false, false, "Int64")
 }
@@ -30148,6 +30719,7 @@ func (ec *executionContext) _RestartInstancePayload_instance(ctx context.Context
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartInstancePayload",
@@ -30180,6 +30752,7 @@ func (ec *executionContext) _RestartInstancePayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartInstancePayload", field, false, false, "Int64")
 }
@@ -30203,6 +30776,7 @@ func (ec *executionContext) _RestartPolicy_when(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartPolicy_when(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "RestartWhen")
 }
@@ -30226,6 +30800,7 @@ func (ec *executionContext) _RestartPolicy_backoff(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartPolicy_backoff(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
 }
@@ -30249,6 +30824,7 @@ func (ec *executionContext) _RestartPolicy_longest(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartPolicy_longest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
 }
@@ -30272,6 +30848,7 @@ func (ec *executionContext) _RestartPolicy_attempts(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartPolicy_attempts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Int")
 }
@@ -30295,6 +30872,7 @@ func (ec *executionContext) _RestartPolicy_window(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartPolicy_window(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
 }
@@ -30318,6 +30896,7 @@ func (ec *executionContext) _RestartPolicy_onCheck(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartPolicy_onCheck(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Boolean")
 }
@@ -30341,6 +30920,7 @@ func (ec *executionContext) _RestartServicePayload_service(ctx context.Context, 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartServicePayload",
@@ -30373,6 +30953,7 @@ func (ec *executionContext) _RestartServicePayload_revision(ctx context.Context,
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RestartServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartServicePayload", field, false, false, "Int64")
 }
@@ -30396,6 +30977,7 @@ func (ec *executionContext) _RevokeAccessKeyPayload_accessKey(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RevokeAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RevokeAccessKeyPayload",
@@ -30428,6 +31010,7 @@ func (ec *executionContext) _RevokeAccessKeyPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RevokeAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevokeAccessKeyPayload", field, false, false, "Int64")
 }
@@ -30451,6 +31034,7 @@ func (ec *executionContext) _RevokeJoinTokenPayload_joinToken(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RevokeJoinTokenPayload_joinToken(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RevokeJoinTokenPayload",
@@ -30483,6 +31067,7 @@ func (ec *executionContext) _RevokeJoinTokenPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RevokeJoinTokenPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevokeJoinTokenPayload", field, false, false, "Int64")
 }
@@ -30506,6 +31091,7 @@ func (ec *executionContext) _RotateAccessKeyPayload_accessKey(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_RotateAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RotateAccessKeyPayload",
@@ -30538,6 +31124,7 @@ func (ec *executionContext) _RotateAccessKeyPayload_text(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RotateAccessKeyPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateAccessKeyPayload", field, false, false, "String")
 }
@@ -30561,6 +31148,7 @@ func (ec *executionContext) _RotateAccessKeyPayload_revision(ctx context.Context
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RotateAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateAccessKeyPayload", field, false, false, "Int64")
 }
@@ -30584,6 +31172,7 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload_certificateAuthor
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_certificateAuthorities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RotateCertificateAuthorityPayload",
@@ -30616,6 +31205,7 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload_revision(ctx cont
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateCertificateAuthorityPayload", field, false, false, "Int64")
 }
@@ -30639,6 +31229,7 @@ func (ec *executionContext) _ServerInfo_version(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "String")
 }
@@ -30662,6 +31253,7 @@ func (ec *executionContext) _ServerInfo_clusterUid(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_clusterUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "ID")
 }
@@ -30685,6 +31277,7 @@ func (ec *executionContext) _ServerInfo_clusterShortId(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_clusterShortId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "String")
 }
@@ -30708,6 +31301,7 @@ func (ec *executionContext) _ServerInfo_epoch(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_epoch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "String")
 }
@@ -30731,6 +31325,7 @@ func (ec *executionContext) _ServerInfo_revision(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Int64")
 }
@@ -30754,6 +31349,7 @@ func (ec *executionContext) _ServerInfo_cursor(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Cursor")
 }
@@ -30777,6 +31373,7 @@ func (ec *executionContext) _ServerInfo_oldestRevision(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_oldestRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Int64")
 }
@@ -30800,6 +31397,7 @@ func (ec *executionContext) _ServerInfo_startedAt(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Time")
 }
@@ -30823,6 +31421,7 @@ func (ec *executionContext) _ServerInfo_heartbeatInterval(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_heartbeatInterval(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Duration")
 }
@@ -30846,6 +31445,7 @@ func (ec *executionContext) _ServerInfo_unhealthyAfter(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_unhealthyAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Duration")
 }
@@ -30869,6 +31469,7 @@ func (ec *executionContext) _ServerInfo_pruneAfter(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServerInfo_pruneAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Duration")
 }
@@ -30892,6 +31493,7 @@ func (ec *executionContext) _Service_id(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ID")
 }
@@ -30915,6 +31517,7 @@ func (ec *executionContext) _Service_name(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -30938,6 +31541,7 @@ func (ec *executionContext) _Service_instanceId(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_instanceId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ID")
 }
@@ -30961,6 +31565,7 @@ func (ec *executionContext) _Service_instance(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -30993,6 +31598,7 @@ func (ec *executionContext) _Service_node(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -31025,6 +31631,7 @@ func (ec *executionContext) _Service_ownsInstance(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_ownsInstance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Boolean")
 }
@@ -31048,6 +31655,7 @@ func (ec *executionContext) _Service_announced(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_announced(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Boolean")
 }
@@ -31071,6 +31679,7 @@ func (ec *executionContext) _Service_deployUrl(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_deployUrl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -31094,6 +31703,7 @@ func (ec *executionContext) _Service_sha256(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_sha256(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -31117,6 +31727,7 @@ func (ec *executionContext) _Service_command(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -31140,6 +31751,7 @@ func (ec *executionContext) _Service_envNames(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -31163,6 +31775,7 @@ func (ec *executionContext) _Service_user(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -31186,6 +31799,7 @@ func (ec *executionContext) _Service_dir(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -31209,6 +31823,7 @@ func (ec *executionContext) _Service_port(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -31232,6 +31847,7 @@ func (ec *executionContext) _Service_publish(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_publish(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -31264,6 +31880,7 @@ func (ec *executionContext) _Service_checks(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -31296,6 +31913,7 @@ func (ec *executionContext) _Service_checkResults(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_checkResults(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -31328,6 +31946,7 @@ func (ec *executionContext) _Service_restart(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -31360,6 +31979,7 @@ func (ec *executionContext) _Service_registerWhenStable(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_registerWhenStable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -31392,6 +32012,7 @@ func (ec *executionContext) _Service_stableFor(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_stableFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Duration")
 }
@@ -31415,6 +32036,7 @@ func (ec *executionContext) _Service_requireReachable(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_requireReachable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Boolean")
 }
@@ -31438,6 +32060,7 @@ func (ec *executionContext) _Service_drainFor(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_drainFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Duration")
 }
@@ -31461,6 +32084,7 @@ func (ec *executionContext) _Service_drainUntil(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_drainUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -31484,6 +32108,7 @@ func (ec *executionContext) _Service_notRegisteredBecause(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_notRegisteredBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "String")
 }
@@ -31507,6 +32132,7 @@ func (ec *executionContext) _Service_withheld(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_withheld(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "Boolean")
 }
@@ -31530,6 +32156,7 @@ func (ec *executionContext) _Service_registrationProblems(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_registrationProblems(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "String")
 }
@@ -31553,6 +32180,7 @@ func (ec *executionContext) _Service_status(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ServiceStatus")
 }
@@ -31576,6 +32204,7 @@ func (ec *executionContext) _Service_statusReason(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -31599,6 +32228,7 @@ func (ec *executionContext) _Service_health(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_health(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "ServiceHealth")
 }
@@ -31622,6 +32252,7 @@ func (ec *executionContext) _Service_reportedHealth(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_reportedHealth(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ServiceHealth")
 }
@@ -31645,6 +32276,7 @@ func (ec *executionContext) _Service_healthReason(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_healthReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -31668,6 +32300,7 @@ func (ec *executionContext) _Service_unhealthyBecause(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_unhealthyBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -31700,6 +32333,7 @@ func (ec *executionContext) _Service_desired(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "DesiredStatus")
 }
@@ -31723,6 +32357,7 @@ func (ec *executionContext) _Service_generation(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int64")
 }
@@ -31746,6 +32381,7 @@ func (ec *executionContext) _Service_restarts(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_restarts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -31769,6 +32405,7 @@ func (ec *executionContext) _Service_pid(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_pid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -31792,6 +32429,7 @@ func (ec *executionContext) _Service_exitCode(ctx context.Context, field graphql
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -31815,6 +32453,7 @@ func (ec *executionContext) _Service_createdAt(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -31838,6 +32477,7 @@ func (ec *executionContext) _Service_startedAt(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -31861,6 +32501,7 @@ func (ec *executionContext) _Service_endedAt(ctx context.Context, field graphql.
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -31884,6 +32525,7 @@ func (ec *executionContext) _Service_removedAt(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_removedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -31907,6 +32549,7 @@ func (ec *executionContext) _Service_revision(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int64")
 }
@@ -31931,6 +32574,7 @@ func (ec *executionContext) _Service_changes(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -31974,6 +32618,7 @@ func (ec *executionContext) _Service_stopSignal(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Service_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -31997,6 +32642,7 @@ func (ec *executionContext) _ServiceAssignment_id(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "ID")
 }
@@ -32020,6 +32666,7 @@ func (ec *executionContext) _ServiceAssignment_generation(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Int64")
 }
@@ -32043,6 +32690,7 @@ func (ec *executionContext) _ServiceAssignment_name(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -32066,6 +32714,7 @@ func (ec *executionContext) _ServiceAssignment_desired(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "DesiredStatus")
 }
@@ -32089,6 +32738,7 @@ func (ec *executionContext) _ServiceAssignment_ended(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_ended(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
 }
@@ -32112,6 +32762,7 @@ func (ec *executionContext) _ServiceAssignment_announced(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_announced(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
 }
@@ -32135,6 +32786,7 @@ func (ec *executionContext) _ServiceAssignment_deployUrl(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_deployUrl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -32158,6 +32810,7 @@ func (ec *executionContext) _ServiceAssignment_sha256(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_sha256(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -32181,6 +32834,7 @@ func (ec *executionContext) _ServiceAssignment_command(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -32204,6 +32858,7 @@ func (ec *executionContext) _ServiceAssignment_env(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Map")
 }
@@ -32227,6 +32882,7 @@ func (ec *executionContext) _ServiceAssignment_user(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -32250,6 +32906,7 @@ func (ec *executionContext) _ServiceAssignment_dir(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -32273,6 +32930,7 @@ func (ec *executionContext) _ServiceAssignment_port(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Int")
 }
@@ -32296,6 +32954,7 @@ func (ec *executionContext) _ServiceAssignment_publish(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_publish(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -32328,6 +32987,7 @@ func (ec *executionContext) _ServiceAssignment_checks(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -32360,6 +33020,7 @@ func (ec *executionContext) _ServiceAssignment_restart(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -32392,6 +33053,7 @@ func (ec *executionContext) _ServiceAssignment_drain(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_drain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Duration")
 }
@@ -32415,6 +33077,7 @@ func (ec *executionContext) _ServiceAssignment_missingEnv(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_missingEnv(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -32438,6 +33101,7 @@ func (ec *executionContext) _ServiceAssignment_record(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_record(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -32461,6 +33125,7 @@ func (ec *executionContext) _ServiceAssignment_stopSignal(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceAssignment_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -32484,6 +33149,7 @@ func (ec *executionContext) _ServiceChange_type(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "EventType")
 }
@@ -32507,6 +33173,7 @@ func (ec *executionContext) _ServiceChange_cursor(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, true, false, "Cursor")
 }
@@ -32530,6 +33197,7 @@ func (ec *executionContext) _ServiceChange_revision(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "Int64")
 }
@@ -32553,6 +33221,7 @@ func (ec *executionContext) _ServiceChange_at(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "Time")
 }
@@ -32576,6 +33245,7 @@ func (ec *executionContext) _ServiceChange_kind(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, true, false, "ChangeKind")
 }
@@ -32599,6 +33269,7 @@ func (ec *executionContext) _ServiceChange_reason(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -32622,6 +33293,7 @@ func (ec *executionContext) _ServiceChange_actor(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -32645,6 +33317,7 @@ func (ec *executionContext) _ServiceChange_actorKey(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "ID")
 }
@@ -32668,6 +33341,7 @@ func (ec *executionContext) _ServiceChange_actorAddr(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -32691,6 +33365,7 @@ func (ec *executionContext) _ServiceChange_previousStatus(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -32714,6 +33389,7 @@ func (ec *executionContext) _ServiceChange_status(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -32737,6 +33413,7 @@ func (ec *executionContext) _ServiceChange_left(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "Boolean")
 }
@@ -32760,6 +33437,7 @@ func (ec *executionContext) _ServiceChange_service(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceChange_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceChange",
@@ -32792,6 +33470,7 @@ func (ec *executionContext) _ServiceConnection_edges(ctx context.Context, field 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceConnection",
@@ -32824,6 +33503,7 @@ func (ec *executionContext) _ServiceConnection_pageInfo(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceConnection",
@@ -32856,6 +33536,7 @@ func (ec *executionContext) _ServiceConnection_totalCount(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceConnection", field, true, false, "Int")
 }
@@ -32879,6 +33560,7 @@ func (ec *executionContext) _ServiceEdge_cursor(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceEdge", field, false, false, "String")
 }
@@ -32902,6 +33584,7 @@ func (ec *executionContext) _ServiceEdge_node(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_ServiceEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceEdge",
@@ -32934,6 +33617,7 @@ func (ec *executionContext) _StartInstancePayload_instance(ctx context.Context, 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_StartInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StartInstancePayload",
@@ -32966,6 +33650,7 @@ func (ec *executionContext) _StartInstancePayload_revision(ctx context.Context, 
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StartInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StartInstancePayload", field, false, false, "Int64")
 }
@@ -32989,6 +33674,7 @@ func (ec *executionContext) _StartServicePayload_service(ctx context.Context, fi
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_StartServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StartServicePayload",
@@ -33021,6 +33707,7 @@ func (ec *executionContext) _StartServicePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StartServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StartServicePayload", field, false, false, "Int64")
 }
@@ -33044,6 +33731,7 @@ func (ec *executionContext) _StatusCount_status(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StatusCount_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StatusCount", field, false, false, "String")
 }
@@ -33067,6 +33755,7 @@ func (ec *executionContext) _StatusCount_count(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StatusCount_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StatusCount", field, false, false, "Int")
 }
@@ -33090,6 +33779,7 @@ func (ec *executionContext) _StopInstancePayload_instance(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_StopInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StopInstancePayload",
@@ -33122,6 +33812,7 @@ func (ec *executionContext) _StopInstancePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StopInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StopInstancePayload", field, false, false, "Int64")
 }
@@ -33145,6 +33836,7 @@ func (ec *executionContext) _StopServicePayload_service(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_StopServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StopServicePayload",
@@ -33177,6 +33869,7 @@ func (ec *executionContext) _StopServicePayload_revision(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_StopServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StopServicePayload", field, false, false, "Int64")
 }
@@ -33219,6 +33912,7 @@ func (ec *executionContext) _Subscription_healthChanges(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_healthChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -33281,6 +33975,7 @@ func (ec *executionContext) _Subscription_nodeChanges(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_nodeChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -33343,6 +34038,7 @@ func (ec *executionContext) _Subscription_instanceChanges(ctx context.Context, f
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_instanceChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -33405,6 +34101,7 @@ func (ec *executionContext) _Subscription_serviceChanges(ctx context.Context, fi
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_serviceChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -33467,6 +34164,7 @@ func (ec *executionContext) _Subscription_registrationChanges(ctx context.Contex
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_registrationChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -33529,6 +34227,7 @@ func (ec *executionContext) _Subscription_instanceLogs(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_instanceLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -33591,6 +34290,7 @@ func (ec *executionContext) _Subscription_serviceLogs(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_serviceLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -33653,6 +34353,7 @@ func (ec *executionContext) _Subscription_agentRequests(ctx context.Context, fie
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Subscription_agentRequests(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -33696,6 +34397,7 @@ func (ec *executionContext) _TerminateInstancePayload_instance(ctx context.Conte
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_TerminateInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TerminateInstancePayload",
@@ -33728,6 +34430,7 @@ func (ec *executionContext) _TerminateInstancePayload_revision(ctx context.Conte
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TerminateInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TerminateInstancePayload", field, false, false, "Int64")
 }
@@ -33751,6 +34454,7 @@ func (ec *executionContext) _TokenUse_nodeId(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TokenUse_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "ID")
 }
@@ -33774,6 +34478,7 @@ func (ec *executionContext) _TokenUse_key(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TokenUse_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "ID")
 }
@@ -33797,6 +34502,7 @@ func (ec *executionContext) _TokenUse_at(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TokenUse_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "Time")
 }
@@ -33820,6 +34526,7 @@ func (ec *executionContext) _TokenUse_addr(ctx context.Context, field graphql.Co
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_TokenUse_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "String")
 }
@@ -33843,6 +34550,7 @@ func (ec *executionContext) _UncordonNodePayload_node(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_UncordonNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "UncordonNodePayload",
@@ -33875,6 +34583,7 @@ func (ec *executionContext) _UncordonNodePayload_revision(ctx context.Context, f
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_UncordonNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("UncordonNodePayload", field, false, false, "Int64")
 }
@@ -33898,6 +34607,7 @@ func (ec *executionContext) _Usage_cpuPercent(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Usage_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Float")
 }
@@ -33921,6 +34631,7 @@ func (ec *executionContext) _Usage_memoryMb(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Usage_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Int")
 }
@@ -33944,6 +34655,7 @@ func (ec *executionContext) _Usage_memoryPeakMb(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Usage_memoryPeakMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Int")
 }
@@ -33967,6 +34679,7 @@ func (ec *executionContext) _Usage_diskMb(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Usage_diskMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Int")
 }
@@ -33990,6 +34703,7 @@ func (ec *executionContext) _Usage_diskAt(ctx context.Context, field graphql.Col
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Usage_diskAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Time")
 }
@@ -34013,6 +34727,7 @@ func (ec *executionContext) _Usage_at(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Usage_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Time")
 }
@@ -34036,6 +34751,7 @@ func (ec *executionContext) _VerifyFeedPayload_findings(ctx context.Context, fie
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VerifyFeedPayload_findings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VerifyFeedPayload",
@@ -34068,6 +34784,7 @@ func (ec *executionContext) _Volume_name(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, false, false, "String")
 }
@@ -34091,6 +34808,7 @@ func (ec *executionContext) _Volume_node(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Volume",
@@ -34123,6 +34841,7 @@ func (ec *executionContext) _Volume_removing(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_removing(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, false, false, "Boolean")
 }
@@ -34146,6 +34865,7 @@ func (ec *executionContext) _Volume_instances(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_Volume_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Volume",
@@ -34178,6 +34898,7 @@ func (ec *executionContext) _VolumeConnection_edges(ctx context.Context, field g
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeConnection",
@@ -34210,6 +34931,7 @@ func (ec *executionContext) _VolumeConnection_pageInfo(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeConnection",
@@ -34242,6 +34964,7 @@ func (ec *executionContext) _VolumeConnection_totalCount(ctx context.Context, fi
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeConnection", field, true, false, "Int")
 }
@@ -34265,6 +34988,7 @@ func (ec *executionContext) _VolumeEdge_cursor(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeEdge", field, false, false, "String")
 }
@@ -34288,6 +35012,7 @@ func (ec *executionContext) _VolumeEdge_node(ctx context.Context, field graphql.
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeEdge",
@@ -34320,6 +35045,7 @@ func (ec *executionContext) _VolumeMount_name(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeMount_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -34343,6 +35069,7 @@ func (ec *executionContext) _VolumeMount_hostPath(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeMount_hostPath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -34366,6 +35093,7 @@ func (ec *executionContext) _VolumeMount_path(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeMount_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -34389,6 +35117,7 @@ func (ec *executionContext) _VolumeMount_readOnly(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext_VolumeMount_readOnly(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "Boolean")
 }
@@ -34412,6 +35141,7 @@ func (ec *executionContext) ___Directive_name(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Directive_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, false, false, "String")
 }
@@ -34435,6 +35165,7 @@ func (ec *executionContext) ___Directive_description(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Directive_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, true, false, "String")
 }
@@ -34458,6 +35189,7 @@ func (ec *executionContext) ___Directive_isRepeatable(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Directive_isRepeatable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, false, false, "Boolean")
 }
@@ -34481,6 +35213,7 @@ func (ec *executionContext) ___Directive_locations(ctx context.Context, field gr
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Directive_locations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, false, false, "__DirectiveLocation")
 }
@@ -34505,6 +35238,7 @@ func (ec *executionContext) ___Directive_args(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Directive_args(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Directive",
@@ -34548,6 +35282,7 @@ func (ec *executionContext) ___EnumValue_name(ctx context.Context, field graphql
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___EnumValue_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, false, false, "String")
 }
@@ -34571,6 +35306,7 @@ func (ec *executionContext) ___EnumValue_description(ctx context.Context, field 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___EnumValue_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, true, false, "String")
 }
@@ -34594,6 +35330,7 @@ func (ec *executionContext) ___EnumValue_isDeprecated(ctx context.Context, field
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___EnumValue_isDeprecated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, true, false, "Boolean")
 }
@@ -34617,6 +35354,7 @@ func (ec *executionContext) ___EnumValue_deprecationReason(ctx context.Context, 
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___EnumValue_deprecationReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, true, false, "String")
 }
@@ -34640,6 +35378,7 @@ func (ec *executionContext) ___Field_name(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Field_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, false, false, "String")
 }
@@ -34663,6 +35402,7 @@ func (ec *executionContext) ___Field_description(ctx context.Context, field grap
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Field_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, true, false, "String")
 }
@@ -34687,6 +35427,7 @@ func (ec *executionContext) ___Field_args(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Field_args(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Field",
@@ -34730,6 +35471,7 @@ func (ec *executionContext) ___Field_type(ctx context.Context, field graphql.Col
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Field_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Field",
@@ -34762,6 +35504,7 @@ func (ec *executionContext) ___Field_isDeprecated(ctx context.Context, field gra
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Field_isDeprecated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, true, false, "Boolean")
 }
@@ -34785,6 +35528,7 @@ func (ec *executionContext) ___Field_deprecationReason(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Field_deprecationReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, true, false, "String")
 }
@@ -34808,6 +35552,7 @@ func (ec *executionContext) ___InputValue_name(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___InputValue_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, false, false, "String")
 }
@@ -34831,6 +35576,7 @@ func (ec *executionContext) ___InputValue_description(ctx context.Context, field
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___InputValue_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, true, false, "String")
 }
@@ -34854,6 +35600,7 @@ func (ec *executionContext) ___InputValue_type(ctx context.Context, field graphq
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___InputValue_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__InputValue",
@@ -34886,6 +35633,7 @@ func (ec *executionContext) ___InputValue_defaultValue(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___InputValue_defaultValue(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, false, false, "String")
 }
@@ -34909,6 +35657,7 @@ func (ec *executionContext) ___InputValue_isDeprecated(ctx context.Context, fiel
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___InputValue_isDeprecated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, true, false, "Boolean")
 }
@@ -34932,6 +35681,7 @@ func (ec *executionContext) ___InputValue_deprecationReason(ctx context.Context,
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___InputValue_deprecationReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, true, false, "String")
 }
@@ -34955,6 +35705,7 @@ func (ec *executionContext) ___Schema_description(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Schema_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Schema", field, true, false, "String")
 }
@@ -34978,6 +35729,7 @@ func (ec *executionContext) ___Schema_types(ctx context.Context, field graphql.C
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Schema_types(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -35010,6 +35762,7 @@ func (ec *executionContext) ___Schema_queryType(ctx context.Context, field graph
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Schema_queryType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -35042,6 +35795,7 @@ func (ec *executionContext) ___Schema_mutationType(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Schema_mutationType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -35074,6 +35828,7 @@ func (ec *executionContext) ___Schema_subscriptionType(ctx context.Context, fiel
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Schema_subscriptionType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -35106,6 +35861,7 @@ func (ec *executionContext) ___Schema_directives(ctx context.Context, field grap
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Schema_directives(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -35138,6 +35894,7 @@ func (ec *executionContext) ___Type_kind(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "__TypeKind")
 }
@@ -35161,6 +35918,7 @@ func (ec *executionContext) ___Type_name(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "String")
 }
@@ -35184,6 +35942,7 @@ func (ec *executionContext) ___Type_description(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "String")
 }
@@ -35207,6 +35966,7 @@ func (ec *executionContext) ___Type_specifiedByURL(ctx context.Context, field gr
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_specifiedByURL(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "String")
 }
@@ -35231,6 +35991,7 @@ func (ec *executionContext) ___Type_fields(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_fields(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -35274,6 +36035,7 @@ func (ec *executionContext) ___Type_interfaces(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_interfaces(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -35306,6 +36068,7 @@ func (ec *executionContext) ___Type_possibleTypes(ctx context.Context, field gra
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_possibleTypes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -35339,6 +36102,7 @@ func (ec *executionContext) ___Type_enumValues(ctx context.Context, field graphq
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_enumValues(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -35383,6 +36147,7 @@ func (ec *executionContext) ___Type_inputFields(ctx context.Context, field graph
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_inputFields(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -35426,6 +36191,7 @@ func (ec *executionContext) ___Type_ofType(ctx context.Context, field graphql.Co
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_ofType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -35458,6 +36224,7 @@ func (ec *executionContext) ___Type_isOneOf(ctx context.Context, field graphql.C
 		false,
 	)
 }
+
 func (ec *executionContext) fieldContext___Type_isOneOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "Boolean")
 }

@@ -166,8 +166,7 @@ type LogoutRegistryPayload struct {
 }
 
 // Write operations.
-type Mutation struct {
-}
+type Mutation struct{}
 
 // The result of `pullImage`.
 type PullImagePayload struct {
@@ -178,8 +177,7 @@ type PullImagePayload struct {
 }
 
 // Read operations.
-type Query struct {
-}
+type Query struct{}
 
 // The result of `registerNode`.
 type RegisterNodePayload struct {
@@ -441,8 +439,7 @@ type StopServicePayload struct {
 }
 
 // Streams of events. The `…Changes` streams deliver each change exactly once and resume from a cursor.
-type Subscription struct {
-}
+type Subscription struct{}
 
 // The instance to terminate.
 type TerminateInstanceInput struct {

@@ -21,10 +21,10 @@ help: ## list the targets
 setup: ## get this machine ready for everything below: as root install, else say what to install
 	@internal/build/setup.sh test
 
-run: ## build, start a one-machine cluster and launch an instance in it; stays until Ctrl-C
+run: ## build, start a one-machine cluster with an instance and an app; stays until Ctrl-C
 	@internal/build/setup.sh run
 	@$(MAKE) --no-print-directory $(BIN)
-	@exec $(BIN) dev --launch --publish-address 127.0.0.1
+	@exec $(BIN) dev --launch --deploy --publish-address 127.0.0.1
 
 build: ## build bin/muster
 	@internal/build/setup.sh run

@@ -20,6 +20,8 @@ const (
 	KindImage        ChangeKind = "IMAGE"
 	KindService      ChangeKind = "SERVICE"
 	KindRegistration ChangeKind = "REGISTRATION"
+	KindApp          ChangeKind = "APP"
+	KindRelease      ChangeKind = "RELEASE"
 	// Changes of access keys and join tokens are internal: no query or subscription returns them.
 	KindKey   ChangeKind = "KEY"
 	KindToken ChangeKind = "TOKEN"
@@ -54,6 +56,8 @@ type Change struct {
 	Entry     *Entry     `gorm:"-" json:"-"`
 	Key       *AccessKey `gorm:"-" json:"-"`
 	Token     *JoinToken `gorm:"-" json:"-"`
+	App       *App       `gorm:"-" json:"-"`
+	Release   *Release   `gorm:"-" json:"-"`
 }
 
 // Internal reports whether the change is only for servers of the cluster.
@@ -124,6 +128,10 @@ func (c *Change) object(renew bool) any {
 		return objectIn(&c.Key, renew)
 	case KindToken:
 		return objectIn(&c.Token, renew)
+	case KindApp:
+		return objectIn(&c.App, renew)
+	case KindRelease:
+		return objectIn(&c.Release, renew)
 	}
 	return nil
 }
@@ -284,6 +292,10 @@ type Batch struct {
 	DeletedKeys      []KeyID
 	Tokens           []*JoinToken
 	DeletedTokens    []TokenID
+	Apps             []*App
+	DeletedApps      []AppID
+	Releases         []*Release
+	DeletedReleases  []string // by id
 	Audit            []*AuditEntry
 	Requests         []*Request
 	// Sequences has the new values of changed sequences.
@@ -307,6 +319,8 @@ type State struct {
 	Entries    []*Entry
 	Keys       []*AccessKey
 	Tokens     []*JoinToken
+	Apps       []*App
+	Releases   []*Release
 	Requests   []*Request
 	Sequences  map[string]int64
 	// Starts lists the latest starts of servers with this database, oldest first.
@@ -344,7 +358,7 @@ func (FormerEpoch) TableName() string { return "former_epochs" }
 
 // Sequences returns the names of all id sequences.
 func Sequences() []string {
-	return []string{InstanceSequence, ServiceSequence, KeySequence, TokenSequence}
+	return []string{InstanceSequence, ServiceSequence, KeySequence, TokenSequence, AppSequence}
 }
 
 // Retention determines how much of the change log is retained. Both limits apply.

@@ -11,6 +11,7 @@ const (
 	FeatureOCIImages      = "oci-images"       // also capabilities, stop signals, HEALTHCHECK and exec's tools
 	FeatureRestartOnCheck = "restart-on-check" // applies RestartPolicy.OnCheck
 	FeatureServiceVolumes = "service-volumes"  // makes the user of a service the owner of its volumes
+	FeatureSharedPorts    = "shared-ports"     // spreads a node port over the replicas of an app
 	FeatureUploads        = "uploads"          // downloads the files of a service from the server
 )
 
@@ -21,7 +22,7 @@ const MaxFeatures = 256
 func Features() []string {
 	return []string{
 		architectureFeature + runtime.GOARCH,
-		FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureUploads,
+		FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts, FeatureUploads,
 	}
 }
 

@@ -31,6 +31,7 @@ models:
       - github.com/muster-cloud/muster.KeyID
       - github.com/muster-cloud/muster.TokenID
       - github.com/muster-cloud/muster.ServiceID
+      - github.com/muster-cloud/muster.AppID
   Int:
     model: github.com/99designs/gqlgen/graphql.Int
   Int64:
@@ -63,6 +64,16 @@ models:
     model: github.com/muster-cloud/muster.Event
     fields:
       kind: {fieldName: ObjectKind}
+  AppChange:
+    model: github.com/muster-cloud/muster.Event
+    fields:
+      kind: {fieldName: ObjectKind}
+  App:
+    fields:
+      releases: {resolver: true}
+      services: {resolver: true}
+  ReleaseSpec:
+    model: github.com/muster-cloud/muster.DeployServiceInput
   RegistrationChange:
     model: github.com/muster-cloud/muster.Event
     fields:

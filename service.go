@@ -77,6 +77,9 @@ type Service struct {
 	FixedPort bool `gorm:"column:fixed_port" json:"fixedPort,omitempty"`
 	// StopSignal is the signal that asks the process to end; empty: SIGTERM.
 	StopSignal string `gorm:"column:stop_signal" json:"stopSignal,omitempty"`
+	// Replica is the place of the service in an app; nil for a service that was deployed directly. It is shared between
+	// clones: replace it instead of changing it.
+	Replica *Replica `gorm:"column:replica;serializer:json" json:"replica,omitempty"`
 	// Env can contain secrets. It is sent only to the node and is not in the change log.
 	Env Map `gorm:"column:env;serializer:json" json:"-"`
 }
@@ -249,6 +252,10 @@ type ServiceAssignment struct {
 	// Record describes the service for the registry, without the values of environment variables. The agent stores it
 	// and returns it in each report, so that a registry restored from a backup can list the service.
 	Record string
+	// SharedPort is the app whose replicas on the node share the node port; empty: the port is the service's own.
+	SharedPort AppID
+	// Standby reports that a replica must get no requests yet.
+	Standby bool
 }
 
 // MaxRecordBytes is the maximum size of Record.
@@ -265,9 +272,10 @@ type ServiceReportInput struct {
 	Restarts     int           `json:"restarts"`
 	PID          *int          `json:"pid,omitempty"`
 	ExitCode     *int          `json:"exitCode,omitempty"`
-	SHA256       string        `json:"sha256,omitempty"` // of its files, once they are installed
-	Checks       []CheckResult `json:"checks,omitempty"` // including output, which is not in the change log
-	Record       string        `json:"record,omitempty"` // from the latest assignment
+	SHA256       string        `json:"sha256,omitempty"`    // of its files, once they are installed
+	Checks       []CheckResult `json:"checks,omitempty"`    // including output, which is not in the change log
+	Record       string        `json:"record,omitempty"`    // from the latest assignment
+	Forwarded    bool          `json:"forwarded,omitempty"` // the shared port of its app leads to it
 }
 
 // ServiceIDOf returns the id of the n-th service.

@@ -80,7 +80,8 @@ func interruption(c *cobra.Command) string {
 
 const rootLong = `muster manages a small cloud. The server keeps track of machines and the instances on
 them, launches new instances as systemd-nspawn containers, deploys services into them,
-and publishes healthy services in a discovery feed. Clients can watch every change.
+updates apps without an outage, and publishes healthy services in a discovery feed.
+Clients can watch every change.
 
 Every setting is both a flag and an environment variable; the flag takes precedence.`
 
@@ -89,8 +90,9 @@ func (a *app) root() *cobra.Command {
 	root := group("muster", "Manage a small cloud of systemd-nspawn containers",
 		a.devCommand(), a.serverCommand(), a.agentCommand(), a.imageCommand(), a.volumeCommand(), a.simCommand(),
 		a.machineCommand(), a.nodeCommand(), a.instanceCommand(), a.serviceCommand(),
+		a.deployCommand(), a.appCommand(),
 		a.clusterCommand(), a.brakeCommand(), a.watchCommand(),
-		a.logsCommand("INSTANCE|SERVICE"), a.execCommand(), a.whyCommand(),
+		a.logsCommand("INSTANCE|SERVICE|APP"), a.execCommand(), a.whyCommand(),
 		a.registrationCommand(), a.renderCommand(),
 		a.keyCommand(), a.tokenCommand(), a.caCommand(), a.backupCommand(),
 		a.auditCommand(), a.whoamiCommand(), a.playgroundCommand(),

@@ -100,13 +100,14 @@ func inOrder(placeholders []string, sources map[string]source) cobra.CompletionF
 func (a *app) sources() map[string]source {
 	return map[string]source{
 		"NODE": a.nodeIDs, "INSTANCE": a.instanceIDs, "SERVICE": a.serviceIDs,
-		"IMAGE": a.imageNames, "VOLUME": a.volumeNames,
+		"APP": a.appNames, "IMAGE": a.imageNames, "VOLUME": a.volumeNames,
 		"SHELL": oneOf(shells()...), "FORMAT": oneOf(formatTable, formatJSON, formatYAML),
 		"--log-format": oneOf("text", "json"),
 		"LEVEL":        oneOf("DEBUG", "INFO", "WARN", "ERROR"), "TYPE": oneOf(instanceTypes()...), "ROLE": roles,
 		"KEY": a.keyIDs, "TOKEN": a.tokenIDs, "CONTEXT": a.contextNames, "--context": a.contextNames,
 		"HEALTH": oneOf(texts(serviceHealths())...), "--restart": oneOf("always", "on-failure", "never"),
-		"KIND": oneOf("node", "instance", "service", "cluster"), "STATUS": statuses, "--filter": a.filterTerms,
+		"KIND":   oneOf("node", "instance", "service", "cluster", "app"),
+		"STATUS": statuses, "--filter": a.filterTerms,
 		"DIRECTORY": files, "PATH": files, "FILE": files, "TARBALL": files,
 	}
 }

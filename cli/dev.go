@@ -43,6 +43,7 @@ type devFlags struct {
 	server    server.Options
 	agent     agentFlags
 	launch    bool
+	deploy    bool
 	ephemeral bool
 
 	given func(flag string) bool // whether the user has set a flag or its variable
@@ -76,6 +77,7 @@ func (a *app) devCommand() *cobra.Command {
 			"IPv4 `ADDRESS` at which other machines reach node ports of a new cluster; 127.0.0.1: at none; "+
 				"if unset, at all")
 		f.BoolVar(&d.launch, "launch", false, "launch an instance named hello, unless it runs already")
+		f.BoolVar(&d.deploy, "deploy", false, "deploy an app named web with two replicas, unless it exists")
 		f.BoolVar(&d.ephemeral, "ephemeral", false, "terminate all instances on exit")
 		serverFlags(f, &d.server)
 		nodeFlags(f, &d.agent)

@@ -18,6 +18,7 @@ type inputOrigin struct {
 	flags         *pflag.FlagSet
 	file          *yamlfile.File // nil without --file
 	name, command bool           // given on the command line
+	replacesLists bool           // a repeated flag replaces the list in the file
 	// service is the merged input, in which a failing check or entry is looked up. It is empty for an instance.
 	service muster.DeployServiceInput
 }
@@ -63,6 +64,9 @@ func flagOfField(field string) (flag, below string) {
 		"stableFor": "--stable-for", "drainFor": "--drain-for",
 		"restart": "--restart", "restart.attempts": "--restart-attempts", "restart.window": "--restart-window",
 		"restart.onCheck": "--restart-on-check",
+		"replicas":        "--replicas", "surge": "--surge", "unavailable": "--unavailable", "deadline": "--deadline",
+		"beforeDeploy": "--before-deploy", "removeEnv": "--remove-env", "project": "NAME",
+		"skipImageCheck": "--skip-image-check", "requireReachable": "--require-reachable",
 	}
 	if flag, ok := flags[field]; ok {
 		return flag, ""
@@ -108,7 +112,7 @@ func (o *inputOrigin) setByFlag(key, flag string) bool {
 		return o.command
 	case "--check", "--register", "--volume": // appended to the list in the file
 		item, _, _ := strings.Cut(key, ".")
-		return !o.file.Has(item)
+		return !o.file.Has(item) || o.replacesLists && o.flags.Changed(flag[2:])
 	case "--env", "--label", "--restart": // merged with the keys in the file
 		return !o.file.Has(key)
 	}

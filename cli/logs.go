@@ -17,7 +17,8 @@ import (
 const logsLong = `Print the console output of an instance, or the standard output and error of a service.
 The node keeps at least the last 256 KiB until the instance is terminated or the service
 removed, also after they have stopped. If a service and its own instance share a name,
-muster logs NAME means the service, and muster instance logs NAME the instance.
+muster logs NAME means the service, and muster instance logs NAME the instance. For an
+app, muster logs merges the output of its replicas, as muster app logs does.
 
 With --follow, new output is printed until the instance or service is removed, or until
 Ctrl-C. This continues across restarts and lost connections, without printing anything
@@ -38,9 +39,9 @@ type logsFlags struct {
 // logsCommand returns the command for an INSTANCE, a SERVICE or both.
 func (a *app) logsCommand(of string) *cobra.Command {
 	var flags logsFlags
-	what := map[string]string{"INSTANCE": anInstance, "SERVICE": aService}[of]
+	what := map[string]string{"INSTANCE": anInstance, "SERVICE": aService, "APP": anApp}[of]
 	if what == "" {
-		what = "the id or name of an instance or a service"
+		what = "the id or name of an instance, a service or an app"
 	}
 	c := &cobra.Command{
 		Use: "logs " + of, Short: "Print the output of an instance or a service", Long: logsLong, Example: logsExamples,
@@ -76,6 +77,9 @@ func (a *app) logs(ctx context.Context, of logOf, o client.LogOptions, raw bool)
 	}
 	if of.id, err = logID(ctx, api, of.kinds, of.id); err != nil {
 		return err
+	}
+	if isApp(of.id) {
+		return a.appLogs(ctx, api, muster.AppID(of.id), o, raw)
 	}
 	lost := false
 	if o.Follow {
@@ -121,16 +125,8 @@ func readLogs(ctx context.Context, api *client.Client, of logOf, o client.LogOpt
 }
 
 func (a *app) printPiece(p muster.LogPiece, raw bool) error {
-	switch a.format {
-	case formatJSON:
-		encoder := json.NewEncoder(a.std.Out)
-		encoder.SetEscapeHTML(false)
-		return encoder.Encode(p)
-	case formatYAML:
-		if _, err := fmt.Fprintln(a.std.Out, "---"); err != nil {
-			return err
-		}
-		return writeYAML(a.std.Out, p)
+	if a.format != formatTable {
+		return a.printRecord(p)
 	}
 	text := p.Text
 	if !raw {
@@ -138,4 +134,17 @@ func (a *app) printPiece(p muster.LogPiece, raw bool) error {
 	}
 	_, err := io.WriteString(a.std.Out, text)
 	return err
+}
+
+// printRecord prints one element of a stream, as a line of JSON or a document of YAML.
+func (a *app) printRecord(record any) error {
+	if a.format == formatJSON {
+		encoder := json.NewEncoder(a.std.Out)
+		encoder.SetEscapeHTML(false)
+		return encoder.Encode(record)
+	}
+	if _, err := fmt.Fprintln(a.std.Out, "---"); err != nil {
+		return err
+	}
+	return writeYAML(a.std.Out, record)
 }

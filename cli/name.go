@@ -14,6 +14,16 @@ import (
 
 func isService(id string) bool { return naming.IsServiceID(id) }
 
+func isApp(id string) bool { return naming.IsAppID(id) }
+
+// orApp returns the id of the app with a name, or else missing. A server without apps has none.
+func orApp(ctx context.Context, api *client.Client, given string, missing error) (string, error) {
+	if o, err := api.App(ctx, muster.AppID(given)); err == nil {
+		return string(o.ID), nil
+	}
+	return "", missing
+}
+
 // serviceOrInstance resolves the argument of a command that takes both kinds to an id. NOT_FOUND: nothing has the name;
 // CONFLICT: several objects have it.
 func serviceOrInstance(ctx context.Context, api *client.Client, given string) (string, error) {
@@ -59,6 +69,9 @@ func anyObject(ctx context.Context, api *client.Client, given string) (string, e
 	if muster.CodeOf(err) != muster.NotFound {
 		return id, err
 	}
+	if id, err := orApp(ctx, api, given, err); err == nil {
+		return id, nil
+	}
 	logged, err := api.Changes(ctx, client.ChangesInput{ObjectID: given, First: 1})
 	if err != nil || len(logged.Edges) > 0 {
 		return given, err
@@ -83,8 +96,18 @@ func logID(ctx context.Context, api *client.Client, kinds, given string) (string
 			return "", err
 		}
 		return string(i.ID), nil
+	case kinds == "APP":
+		o, err := api.App(ctx, muster.AppID(given))
+		if err != nil {
+			return "", err
+		}
+		return string(o.ID), nil
 	}
-	return serviceOrInstance(ctx, api, given)
+	id, err := serviceOrInstance(ctx, api, given)
+	if muster.CodeOf(err) == muster.NotFound {
+		return orApp(ctx, api, given, err)
+	}
+	return id, err
 }
 
 // suggestedNames collects the names of the objects whose ids completion suggests.

@@ -88,10 +88,10 @@ func paint(cell string) string {
 		word, more = cell[:at], cell[at:]
 	}
 	switch word {
-	case "HEALTHY", "RUNNING", "CLEAR", "OK", "ACTIVE", "DONE":
+	case "HEALTHY", "RUNNING", "CLEAR", "OK", "ACTIVE", "DONE", "CURRENT":
 		return green + word + plain + more
 	case "PENDING", "PROVISIONING", "STOPPING", "TERMINATING", "DEGRADED",
-		"HOLDS", "WARN", "WARNING", "DEPLOYING", "RESTARTING", "REMOVING":
+		"HOLDS", "WARN", "WARNING", "DEPLOYING", "RESTARTING", "REMOVING", "PAUSED", "ROLLING_OUT":
 		return yellow + word + plain + more
 	case "UNHEALTHY", "CRITICAL", "FAILED", "LOST", "UNKNOWN", "PRUNED",
 		"REMOVED", "FAIL", "EXPIRED", "REVOKED", "UNAUTHENTICATED", "FORBIDDEN":

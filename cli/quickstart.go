@@ -40,6 +40,9 @@ func (t *quickstart) report(ctx context.Context) {
 	}
 	t.print("")
 	t.line("look", "%s", t.link(ctx))
+	if t.flags.deploy && t.agentErr == nil {
+		t.reportAppCommands()
+	}
 	title := "try"
 	for _, command := range t.commands() {
 		t.line(title, "%s%s %s%s", t.sudo(), t.std.Program, command, t.serverFlag())
@@ -87,7 +90,8 @@ func (t *quickstart) exitNote() string {
 	return "Instances continue to run, and the next start manages them; --ephemeral (EPHEMERAL=1) terminates them."
 }
 
-// reportAgent waits for the agent. With --launch, it also launches the first instance and its service.
+// reportAgent waits for the agent. With --launch, it also launches the first instance and its service, and with
+// --deploy the first app.
 func (t *quickstart) reportAgent(ctx context.Context) error {
 	t.line("image", "%s", t.image)
 	node, err := t.awaitNode(ctx)
@@ -95,10 +99,15 @@ func (t *quickstart) reportAgent(ctx context.Context) error {
 		return err
 	}
 	t.line("agent", "%s is %s: %d CPUs and %d MiB for instances", node.ID, t.painter()(string(node.Status)), node.CPUCount, node.MemoryMB)
-	if !t.flags.launch {
-		return nil
+	if t.flags.launch {
+		if err := t.reportInstance(ctx); err != nil {
+			return err
+		}
 	}
-	return t.reportInstance(ctx)
+	if t.flags.deploy {
+		return t.reportApp(ctx)
+	}
+	return nil
 }
 
 // awaitNode waits until the agent has registered the node in this run. Each registration is a change.
@@ -163,6 +172,11 @@ func (t *quickstart) ensureInstance(ctx context.Context) (i *client.Instance, ho
 func (t *quickstart) endInstances(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, terminateTimeout)
 	defer cancel()
+	if t.flags.ephemeral {
+		if err := t.stopApps(ctx); err != nil {
+			return "", err
+		}
+	}
 	instances, err := t.liveInstances(ctx)
 	if err != nil {
 		return "", err

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/internal/units"
 	"github.com/muster-cloud/muster/server"
 )
@@ -172,6 +173,9 @@ func limitFlags(f *pflag.FlagSet, o *server.Options) {
 // openServer opens the server and warns about --insecure.
 func (a *app) openServer(ctx context.Context, o server.Options) (*server.Server, error) {
 	o.Version = version()
+	if hook := failpoint.FromEnvironment(); hook != nil {
+		o.RolloutStep = func(step, app string) { hook(failpoint.Step("rollout-"+step), app) }
+	}
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}

@@ -82,7 +82,13 @@ func completeExposure(publish *muster.Published, checks []muster.Check) {
 }
 
 // decodeInputFile parses one YAML document with the field names of the schema. The name - is standard input.
-func decodeInputFile(stdin io.Reader, name string, to any) (file *yamlfile.File, err error) {
+func decodeInputFile(stdin io.Reader, name string, to any) (*yamlfile.File, error) {
+	return decodeWithRules(stdin, name, to, inputFileRules())
+}
+
+func decodeWithRules(
+	stdin io.Reader, name string, to any, rules map[string]yamlfile.Field,
+) (file *yamlfile.File, err error) {
 	var text []byte
 	if name == "-" {
 		text, err = textfile.ReadFrom(stdin, "standard input", maxInputFile)
@@ -92,7 +98,7 @@ func decodeInputFile(stdin io.Reader, name string, to any) (file *yamlfile.File,
 	if err != nil {
 		return nil, usageError("--file: %w", err)
 	}
-	file, err = yamlfile.Decode("--file "+name, text, to, yamlfile.Options{Fields: inputFileRules()})
+	file, err = yamlfile.Decode("--file "+name, text, to, yamlfile.Options{Fields: rules})
 	switch {
 	case errors.Is(err, yamlfile.ErrEmpty):
 		return nil, usageError("%w; write for example name: web", err)
@@ -102,7 +108,7 @@ func decodeInputFile(stdin io.Reader, name string, to any) (file *yamlfile.File,
 	return file, nil
 }
 
-// inputFileRules returns the rules for the keys of all three files. Zero is refused where the API would replace it by a
+// inputFileRules returns the rules for the keys of all files. Zero is refused where the API would replace it by a
 // default, and null is accepted where it means "none".
 func inputFileRules() map[string]yamlfile.Field {
 	none := yamlfile.Field{Nullable: true}

@@ -49,7 +49,7 @@ func usesShared(command, flag string) bool {
 		return !among("timeout")
 	case "exec", "service check":
 		return !among("output", "no-color")
-	case "image build", "image login", "image logins", "image logout", "image pull":
+	case "app logs", "image build", "image login", "image logins", "image logout", "image pull":
 		return !among("no-color")
 	case "backup create", "ca rotate", "ca show", "image import", "image list", "image remove", "instance label",
 		"instance logs", "key create", "key rotate", "logs", "node forget", "node label", "node remove", "playground",

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -52,7 +51,7 @@ func (a *app) watchCommand() *cobra.Command {
 	f.StringVar(&flags.since, "since", "", "continue after this `CURSOR`")
 	f.BoolVar(&flags.fromNow, "from-now", false, "print only changes, not the current state")
 	f.StringSliceVar(&flags.kinds, "kind", nil,
-		"only objects of this `KIND`: node, instance, service or cluster; may be repeated")
+		"only objects of this `KIND`: node, instance, service, cluster or app; may be repeated")
 	f.StringVar(&flags.node, "node", "", "only this `NODE` and everything on it, by id or uid")
 	f.StringVar(&flags.instance, "instance", "", "only this `INSTANCE`, its services and its node")
 	f.StringVar(&flags.service, "service", "", "only this `SERVICE`, its instance and its node")
@@ -65,10 +64,11 @@ func (f *watchFlags) filter() (*muster.HealthFilter, error) {
 	for _, word := range f.kinds {
 		kind := muster.ChangeKind(strings.ToUpper(word))
 		switch kind {
-		case muster.KindNode, muster.KindInstance, muster.KindService, muster.KindCluster:
+		case muster.KindNode, muster.KindInstance, muster.KindService, muster.KindCluster, muster.KindApp:
 			filter.Kinds = append(filter.Kinds, kind)
 		default:
-			return nil, usageError("--kind %s is not supported; use node, instance, service or cluster", quote(word))
+			return nil, usageError(
+				"--kind %s is not supported; use node, instance, service, cluster or app", quote(word))
 		}
 	}
 	if f.instance != "" {
@@ -154,16 +154,8 @@ func (a *app) say(format string, args ...any) {
 }
 
 func (a *app) printEvent(e client.Event) error {
-	switch a.format {
-	case formatJSON:
-		encoder := json.NewEncoder(a.std.Out)
-		encoder.SetEscapeHTML(false)
-		return encoder.Encode(e)
-	case formatYAML:
-		if _, err := fmt.Fprintln(a.std.Out, "---"); err != nil {
-			return err
-		}
-		return writeYAML(a.std.Out, e)
+	if a.format != formatTable {
+		return a.printRecord(e)
 	}
 	return a.printEventLine(e)
 }
@@ -207,6 +199,9 @@ func (a *app) printEventLine(e client.Event) error {
 func nameOf(e client.Event) string {
 	if e.Node != nil {
 		return string(e.Node.ID)
+	}
+	if e.App != nil {
+		return pathOf(e.App)
 	}
 	return e.ObjectID
 }

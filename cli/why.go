@@ -13,8 +13,8 @@ import (
 	"github.com/muster-cloud/muster/client"
 )
 
-const whyLong = `Explain the status of an instance, a service or a node, and what to do about it: what
-muster observed, the results of checks, why no node accepts an instance, and the last
+const whyLong = `Explain the status of an instance, a service, a node or an app, and what to do about it:
+what muster observed, the results of checks, why no node accepts an instance, and the last
 changes. For objects that no longer exist, it shows what the change log still contains.`
 
 const whyExamples = `  muster why bakery
@@ -27,7 +27,7 @@ const whyChanges = 8
 // answer explains the state of one object.
 type answer struct {
 	ID      string          `json:"id"`
-	Kind    string          `json:"kind"` // instance, service or node
+	Kind    string          `json:"kind"` // instance, service, node or app
 	Well    bool            `json:"well"` // no problem was found
 	Summary string          `json:"summary"`
 	Because []string        `json:"because"`
@@ -49,7 +49,7 @@ func (w *answer) advise(format string, args ...any) {
 
 func (a *app) whyCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "why INSTANCE|SERVICE|NODE",
+		Use:     "why INSTANCE|SERVICE|NODE|APP",
 		Short:   "Explain why an object is not healthy or waits, and what to do",
 		Long:    whyLong,
 		Example: whyExamples,
@@ -84,6 +84,10 @@ func why(ctx context.Context, api *client.Client, id string) (*answer, error) {
 		explain = w.service
 	case isInstance(id):
 		explain = w.instance
+	case isApp(id):
+		if _, err := api.App(ctx, muster.AppID(id)); err == nil { // a node can have such a name too
+			explain = w.app
+		}
 	}
 	err = explain(ctx, api)
 	if muster.CodeOf(err) == muster.NotFound {

@@ -30,6 +30,7 @@ type Event struct {
 	Node         *Node      `json:"node,omitempty"`
 	Instance     *Instance  `json:"instance,omitempty"`
 	Service      *Service   `json:"service,omitempty"`
+	App          *App       `json:"app,omitempty"`
 	Registration *Entry     `json:"registration,omitempty"`
 	Condition    *Condition `json:"condition,omitempty"` // of the cluster itself
 }
@@ -40,6 +41,8 @@ func (e *Event) name() {
 	case e.ObjectID != "":
 	case e.Registration != nil:
 		e.ObjectID = "registration/" + e.Registration.Key
+	case e.App != nil:
+		e.ObjectID = string(e.App.ID)
 	case e.Service != nil:
 		e.ObjectID = string(e.Service.ID)
 	case e.Instance != nil:

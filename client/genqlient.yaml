@@ -157,3 +157,24 @@ bindings:
     type: github.com/muster-cloud/muster.ImageTag
   LoginRegistryInput:
     type: github.com/muster-cloud/muster.RegistryLogin
+  AppStatus:
+    type: github.com/muster-cloud/muster.AppStatus
+  ReleaseStatus:
+    type: github.com/muster-cloud/muster.ReleaseStatus
+  AppFilter:
+    type: github.com/muster-cloud/muster.AppFilter
+  AppPlan:
+    type: github.com/muster-cloud/muster.AppPlan
+  FieldChange:
+    type: github.com/muster-cloud/muster.FieldChange
+  Replica:
+    type: github.com/muster-cloud/muster.Replica
+  ScaleAppInput:
+    type: github.com/muster-cloud/muster.ScaleAppInput
+  RollbackAppInput:
+    type: github.com/muster-cloud/muster.RollbackAppInput
+  RestartAppInput:
+    type: github.com/muster-cloud/muster.RestartAppInput
+  DeployAppInput:
+    type: github.com/muster-cloud/muster.DeployAppInput
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalDeployAppInput

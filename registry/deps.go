@@ -25,6 +25,8 @@ type Deps struct {
 	// KeysChanged is called after changes that may have revoked or limited keys or tokens. It must not block. It may be
 	// nil.
 	KeysChanged func()
+	// RolloutStep is called after each committed step of an app, for tests that kill the server. It may be nil.
+	RolloutStep func(step, app string)
 }
 
 // Checkpointer is a Store that can copy its write-ahead log into its database file. Checkpoint returns false when it

@@ -94,9 +94,9 @@ func drains(s *muster.Service, i *muster.Instance) bool {
 		s.DrainFor > 0 && i != nil && i.Status == muster.Running
 }
 
-// mayHaveClients reports whether the service has or had entries in the discovery feed.
+// mayHaveClients reports whether the service has or had entries in the discovery feed, or a share of its app's port.
 func mayHaveClients(s *muster.Service) bool {
-	return len(s.RegisterWhenStable) > 0 && !s.NeverPublished
+	return len(s.RegisterWhenStable) > 0 && !s.NeverPublished || s.SharedPort() != "" && s.Replica.Serving
 }
 
 // drainService returns until when a service continues that is to stop or restart, or nil when it ends at once. Another

@@ -90,8 +90,10 @@ func (r *Registry) notRegistered(s *muster.Service) (reason string, soon bool) {
 	switch {
 	case len(s.RegisterWhenStable) == 0 || s.Gone() || v.HasEntries(s.ID):
 		return "", false
-	case unstable(v, s) != "":
-		return unstable(v, s), false
+	case unhealthy(v, s) != "":
+		return unhealthy(v, s), false
+	case withheld(s) != "":
+		return withheld(s), true
 	case len(r.entriesOf(v, s)) == 0:
 		return "none of its entries can be published", false
 	}

@@ -22,6 +22,9 @@ func featuresOf(i *muster.Instance, services ...*muster.Service) (features []str
 		if s.StopSignal != "" || slices.ContainsFunc(s.Checks, healthCheck) || slices.ContainsFunc(s.EnvNames, hasDot) {
 			features = append(features, muster.FeatureOCIImages)
 		}
+		if s.SharedPort() != "" {
+			features = append(features, muster.FeatureSharedPorts)
+		}
 		if s.Restart.OnCheck {
 			features = append(features, muster.FeatureRestartOnCheck)
 		}

@@ -137,10 +137,17 @@ func (r *Registry) RemoveImage(ctx context.Context, name string) (out *muster.Im
 	return out, usedBy, revision, nil
 }
 
-// ImageDigests returns the digests of all archives in use: those of images, and those of instances that are not
-// terminated.
-func (r *Registry) ImageDigests() map[string]bool {
-	v, needed := r.View(), map[string]bool{}
+// ImageDigests returns the digests of all archives in use: those of images, of instances that are not terminated, and
+// of the releases that apps run or can roll back to.
+func (r *Registry) ImageDigests() map[string]bool { return imageDigests(r.View()) }
+
+func imageDigests(v View) map[string]bool {
+	needed := map[string]bool{}
+	for release := range pinnedReleases(v) {
+		if release.ImageDigest != "" {
+			needed[release.ImageDigest] = true
+		}
+	}
 	for i := range v.Images() {
 		needed[i.Digest] = true
 	}

@@ -117,9 +117,8 @@ func noImage(v View, name string) string {
 // the instance and of its service follow from it.
 func (r *Registry) applyImage(v View, i *muster.Instance, in *muster.LaunchInstanceInput) error {
 	image := r.findImage(v, in.Image)
-	if n := slices.IndexFunc(i.EnvNames, hasDot); n >= 0 && (image == nil || image.OCI == nil || image.Boot) {
-		return muster.InvalidField("env", "%q cannot be the name of a variable with this image; "+
-			"use letters, digits and underscores, with no digit first", i.EnvNames[n])
+	if err := checkEnvNames(i.EnvNames, image); err != nil {
+		return err
 	}
 	if image == nil || image.OCI == nil {
 		if len(in.Entrypoint) > 0 {
@@ -134,8 +133,22 @@ func (r *Registry) applyImage(v View, i *muster.Instance, in *muster.LaunchInsta
 	config := &image.OCI.Config
 	i.BaseImage, i.ImageDigest, i.ImageArchitectures = image.Name, image.Digest, image.OCI.Architectures
 	i.Labels = config.WithLabels(i.Labels)
-	for _, path := range config.Unmounted(in.Volumes) {
-		name, err := imageVolume(v, i, path)
+	return addImageVolumes(v, i, i.Name, config.Unmounted(in.Volumes))
+}
+
+// checkEnvNames refuses variables with a dot, except for the programs of an OCI image. image may be nil.
+func checkEnvNames(names []string, image *muster.Image) error {
+	if n := slices.IndexFunc(names, hasDot); n >= 0 && (image == nil || image.OCI == nil || image.Boot) {
+		return muster.InvalidField("env", "%q cannot be the name of a variable with this image; "+
+			"use letters, digits and underscores, with no digit first", names[n])
+	}
+	return nil
+}
+
+// addImageVolumes mounts a volume at each path. Their names begin with owner.
+func addImageVolumes(v View, i *muster.Instance, owner string, paths []string) error {
+	for _, path := range paths {
+		name, err := imageVolume(v, owner, path)
 		if err != nil {
 			return err
 		}
@@ -146,8 +159,8 @@ func (r *Registry) applyImage(v View, i *muster.Instance, in *muster.LaunchInsta
 
 // imageVolume returns the volume for a VOLUME of an instance's image. An instance gets the volume of its predecessor of
 // the same name, but only when that is gone: two databases would destroy it.
-func imageVolume(v View, i *muster.Instance, path string) (string, error) {
-	name := muster.ImageVolume(i.Name, path)
+func imageVolume(v View, owner, path string) (string, error) {
+	name := muster.ImageVolume(owner, path)
 	for other := range v.Instances() {
 		uses := slices.ContainsFunc(other.Volumes, func(m muster.VolumeMount) bool { return m.Name == name })
 		switch {
@@ -169,7 +182,7 @@ func imageVolume(v View, i *muster.Instance, path string) (string, error) {
 func pinned(v View, i *muster.Instance) (digest string, architectures []string) {
 	image := v.Image(i.BaseImage)
 	switch {
-	case i.ImageArchitectures != nil && (image == nil || image.Digest != i.ImageDigest):
+	case i.ImageDigest != "" && (image == nil || image.Digest != i.ImageDigest):
 		return i.ImageDigest, i.ImageArchitectures
 	case image == nil:
 		return "", nil

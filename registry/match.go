@@ -157,6 +157,11 @@ func (h *healthScope) wantsCluster() bool {
 	return h.wants(muster.KindCluster) && h.nodeID == nil && h.instance == ""
 }
 
+// wantsApps reports whether apps match. They must be requested, because earlier clients do not know them.
+func (h *healthScope) wantsApps() bool {
+	return slices.Contains(h.kinds, muster.KindApp) && h.nodeID == nil && h.instance == ""
+}
+
 func (h *healthScope) match(c *muster.Change) (deliver, left bool) {
 	if c.Kind == muster.KindService {
 		turned := c.Previous == nil || c.Previous.Health != c.Service.Health || c.Deleted
@@ -172,10 +177,16 @@ func (h *healthScope) match(c *muster.Change) (deliver, left bool) {
 		return h.wantsInstance(c.Instance), c.Deleted
 	case muster.KindCluster:
 		return h.wantsCluster(), false
+	case muster.KindApp:
+		return h.wantsApps(), c.Deleted
 	}
 	return false, false
 }
 
 func (h *healthScope) present(v View) []state.Walk {
-	return []state.Walk{v.WalkConditions(h.wantsCluster()), v.WalkNodes(h.wantsNode), v.WalkInstances(h.wantsInstance), v.WalkServices(func(s *muster.Service) bool { return !s.Gone() && h.wantsService(s) })}
+	return []state.Walk{
+		v.WalkConditions(h.wantsCluster()), v.WalkNodes(h.wantsNode), v.WalkInstances(h.wantsInstance),
+		v.WalkServices(func(s *muster.Service) bool { return !s.Gone() && h.wantsService(s) }),
+		v.WalkApps(func(*muster.App) bool { return h.wantsApps() }),
+	}
 }

@@ -80,6 +80,9 @@ func loggedID(v View, given string) (string, error) {
 	if id, err := choice.ID(given); id != given {
 		return id, err
 	}
+	if a := findApp(v, muster.AppID(given)); a != nil {
+		return string(a.ID), nil
+	}
 	return changed(v, given), nil
 }
 

@@ -85,8 +85,11 @@ func candidate(n *muster.Node, u *state.Allocation) scheduler.Candidate {
 // place assigns a node, an address and the first machine name to i, which must be a copy. If no node fits, it leaves i
 // as it is and returns the reasons.
 func (r *Registry) place(v View, i *muster.Instance, services ...*muster.Service) scheduler.Verdict {
-	need := need(v, i, services...)
-	verdict := r.choose(v, need)
+	return r.settle(v, i, r.choose(v, need(v, i, services...)))
+}
+
+// settle does the same as place for a verdict of the scheduler.
+func (r *Registry) settle(v View, i *muster.Instance, verdict scheduler.Verdict) scheduler.Verdict {
 	if verdict.Node == nil {
 		return verdict
 	}

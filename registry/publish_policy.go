@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -257,7 +258,10 @@ func (r *Registry) stable(v View, g *publishPolicy, s *muster.Service) (status m
 	}
 	r.flaps.recovered(s.ID)
 	_, hold := r.flaps.count(s.ID, now)
-	if now.Sub(since) < max(s.StableFor, hold) || !r.heardOf(v, s) {
+	if s.Replica == nil || !s.NeverPublished { // otherwise its rollout has just waited
+		hold = max(hold, s.StableFor)
+	}
+	if now.Sub(since) < hold || !r.heardOf(v, s) {
 		return "", true
 	}
 	return muster.EntryRegistered, false
@@ -267,7 +271,10 @@ func (r *Registry) stable(v View, g *publishPolicy, s *muster.Service) (status m
 const nodeSilent = "its node is not HEALTHY"
 
 // unstable returns why a service cannot be in the discovery feed, or "" when it can.
-func unstable(v View, s *muster.Service) string {
+func unstable(v View, s *muster.Service) string { return cmp.Or(unhealthy(v, s), withheld(s)) }
+
+// unhealthy returns what is wrong with a service, its instance or its node, or "".
+func unhealthy(v View, s *muster.Service) string {
 	i := v.AnyInstance(s.InstanceID)
 	n := v.NodeByUID(state.NodeOf(i))
 	switch {
@@ -287,7 +294,7 @@ func unstable(v View, s *muster.Service) string {
 		return "its node is gone"
 	case n.Status != muster.Healthy:
 		return nodeSilent
-	case s.RequireReachable && n.HasCondition(muster.PortUnreachable, string(s.ProcessID())):
+	case s.RequireReachable && n.HasCondition(muster.PortUnreachable, portOwner(s)):
 		return "its published port does not answer other hosts"
 	}
 	for _, c := range s.CheckResults {
@@ -296,6 +303,11 @@ func unstable(v View, s *muster.Service) string {
 		}
 	}
 	return ""
+}
+
+// portOwner returns the name under which a node knows the node port of a service.
+func portOwner(s *muster.Service) string {
+	return muster.PortOwner(s.ProcessID(), s.SharedPort(), *cmp.Or(s.Publish, &muster.Published{}))
 }
 
 // fails reports whether a service that should be healthy is not, although its instance and its node are.

@@ -32,6 +32,7 @@ type Registry struct {
 	flaps         flaps
 	signIns       signIns
 	pulls         pulls
+	stopwatches   stopwatches
 	tags          tags
 	sweeps        chan struct{} // wakes the sweeper
 	recheck       chan struct{} // wakes applyPublishPolicy
@@ -144,6 +145,7 @@ func (r *Registry) Run(ctx context.Context) error {
 	group.Go(func() error { return r.collectGarbage(gctx) })
 	group.Go(func() error { return r.writeRefusals(gctx) })
 	group.Go(func() error { return r.applyPublishPolicy(gctx) })
+	group.Go(func() error { return r.reconcileApps(gctx) })
 	group.Go(func() error { return r.watchDisk(gctx) })
 	group.Go(func() error { return r.runPulls(gctx) })
 	for range nudgers {

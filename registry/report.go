@@ -238,4 +238,4 @@ func sameInstance(a, b *muster.Instance) bool {
 		equalPointees(a.PID, b.PID) && equalPointees(a.ExitCode, b.ExitCode) && a.Output == b.Output
 }
 
-func equalPointees(a, b *int) bool { return a == b || a != nil && b != nil && *a == *b }
+func equalPointees[T comparable](a, b *T) bool { return a == b || a != nil && b != nil && *a == *b }

@@ -213,6 +213,15 @@ func hosting(v View, id muster.InstanceID, s *muster.Service) (*muster.Instance,
 
 // put stores a new service of an instance, with its node port.
 func (r *Registry) put(v View, w *Writes, s *muster.Service, i *muster.Instance) error {
+	if err := r.attach(v, s, i); err != nil {
+		return err
+	}
+	w.AssignService(s, "deployed")
+	return nil
+}
+
+// attach gives a new service its instance and its node port.
+func (r *Registry) attach(v View, s *muster.Service, i *muster.Instance) error {
 	s.InstanceID = i.ID
 	if i.Status == muster.Running {
 		s.Status = muster.ServiceDeploying
@@ -220,11 +229,7 @@ func (r *Registry) put(v View, w *Writes, s *muster.Service, i *muster.Instance)
 		s.StatusReason = "its instance is " + string(i.Status)
 	}
 	s.NeverPublished, s.FixedPort = true, s.Publish != nil && s.Publish.Port != 0
-	if err := r.givePort(v, s, i); err != nil {
-		return err
-	}
-	w.AssignService(s, "deployed")
-	return nil
+	return r.givePort(v, s, i)
 }
 
 // StartService starts a service that has ended or was stopped. It changes nothing if the service runs.
@@ -320,42 +325,48 @@ func (r *Registry) StopService(ctx context.Context, id muster.ServiceID) (*muste
 // drain.
 func (r *Registry) RemoveService(ctx context.Context, id muster.ServiceID) (*muster.Service, int64, error) {
 	return r.changeService(ctx, id, func(v View, w *Writes, s *muster.Service) (*muster.Service, error) {
-		if s.Status == muster.ServiceRemoving || s.Gone() {
-			return s, nil
-		}
-		next := s.Clone()
-		next.Desired, next.Health, next.HealthReason = muster.WantTerminated, muster.HealthUnknown, ""
-		i := v.Instance(s.InstanceID)
-		if reason := comesBack(v, s, i); reason == "" {
-			r.removed(next, "removal was requested")
-			w.Service(next, next.StatusReason)
-		} else {
-			next.DrainUntil = drainService(s, i, state.Stamp(r.opts.Now()))
-			next.Status, next.StatusReason = muster.ServiceRemoving, r.draining(reason, next.DrainUntil)
-			w.AssignService(next, r.draining("removal was requested", next.DrainUntil))
-		}
-		// A stop signal is sent first, and the instance follows when the process has ended.
-		signalled := s.StopSignal != "" && s.Status == muster.ServiceRunning && i != nil && i.Status == muster.Running
-		if s.OwnsInstance && i != nil && (next.Gone() || !drains(s, i) && !signalled) {
-			r.terminate(v, w, i, "its service "+string(s.ID)+" was removed")
-		}
-		return next, nil
+		return r.removeService(v, w, s, "removal was requested"), nil
 	})
+}
+
+// removeService begins the removal of a service, unless it has begun.
+func (r *Registry) removeService(v View, w *Writes, s *muster.Service, cause string) *muster.Service {
+	if s.Status == muster.ServiceRemoving || s.Gone() {
+		return s
+	}
+	next := s.Clone()
+	next.Desired, next.Health, next.HealthReason = muster.WantTerminated, muster.HealthUnknown, ""
+	i := v.Instance(s.InstanceID)
+	if reason := comesBack(v, s, i, cause); reason == "" {
+		r.removed(next, cause)
+		w.Service(next, next.StatusReason)
+	} else {
+		next.DrainUntil = drainService(s, i, state.Stamp(r.opts.Now()))
+		next.Status, next.StatusReason = muster.ServiceRemoving, r.draining(reason, next.DrainUntil)
+		w.AssignService(next, r.draining(cause, next.DrainUntil))
+	}
+	// A stop signal is sent first, and the instance follows when the process has ended.
+	signalled := (s.StopSignal != "" || s.Replica != nil) &&
+		s.Status == muster.ServiceRunning && i != nil && i.Status == muster.Running
+	if s.OwnsInstance && i != nil && (next.Gone() || !drains(s, i) && !signalled) {
+		r.terminate(v, w, i, "its service "+string(s.ID)+" was removed")
+	}
+	return next
 }
 
 // comesBack returns why the removal of a service must wait: its node has to end the process. It returns "" when there
 // is nothing to wait for, because the instance never had a node, its node will not return, or the instance is
 // terminated, too.
-func comesBack(v View, s *muster.Service, i *muster.Instance) string {
+func comesBack(v View, s *muster.Service, i *muster.Instance, cause string) string {
 	n := v.NodeByUID(state.NodeOf(i))
 	switch {
 	case n == nil || n.Status == muster.Removed || n.Forgotten || !n.Live() && s.OwnsInstance:
 		return ""
 	case !n.Live():
-		return "removal was requested, and its node " + string(n.ID) +
+		return cause + ", and its node " + string(n.ID) +
 			" is gone: the service is removed when the node returns or the instance is terminated"
 	}
-	return "removal was requested"
+	return cause
 }
 
 // endsWith reports whether an instance will be terminated with a service that is being removed.

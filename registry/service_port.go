@@ -15,7 +15,7 @@ func (r *Registry) givePort(v View, s *muster.Service, i *muster.Instance) error
 		if p.Port = v.FreePort(i.NodeUID, p.Protocol, r.ports(), r.opts.Now()); p.Port == 0 {
 			return muster.Errorf(muster.NoCapacity, "%s", state.NoPort(r.ports()))
 		}
-	} else if other := v.PortHolder(i.NodeUID, p); other != nil && other.ID != s.ID {
+	} else if other := v.PortHolder(i.NodeUID, p); other != nil && other.ID != s.ID && !state.SharePort(s, other) {
 		return &muster.Error{Code: muster.Conflict, Field: "publish.port", Message: "the service " + string(other.ID) +
 			" already uses this port of the node: choose another port, or omit it to get a free one"}
 	}

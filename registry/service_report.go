@@ -27,6 +27,7 @@ func serviceAssignments(v View, services []*muster.Service, now time.Time) []*mu
 			DeployURL: s.DeployURL, SHA256: s.SHA256, Command: s.Command, Env: s.Env, User: s.User, Dir: s.Dir,
 			Port: s.Port, Publish: s.Publish, Checks: s.Checks, Restart: s.Restart, StopSignal: s.StopSignal,
 			Record: recordOf(v, s), MissingEnv: missingEnv(s),
+			SharedPort: s.SharedPort(), Standby: s.Replica != nil && !s.Replica.Serving,
 		})
 	}
 	return out
@@ -95,6 +96,9 @@ func (r *Registry) observeService(w *Writes, s *muster.Service, m *muster.Servic
 	next := s.Clone()
 	now := state.Stamp(r.opts.Now())
 	next.Status, next.StatusReason = m.Status, m.Reason
+	if s.Replica != nil { // the reason can quote the log
+		next.StatusReason = muster.Printable(hideValues(m.Reason, s.Env), muster.MaxReasonBytes)
+	}
 	if s.Desired == muster.WantStopped && m.Status != muster.ServiceStopped && m.Status != muster.ServiceFailed {
 		next.Status = muster.ServiceStopping
 	} else if s.Desired == muster.WantStopped {
@@ -116,6 +120,7 @@ func (r *Registry) observeService(w *Writes, s *muster.Service, m *muster.Servic
 	case (next.Status == muster.ServiceStopped || next.Status == muster.ServiceFailed) && s.Status != next.Status:
 		next.EndedAt = &now
 	}
+	next.Replica = observedReplica(s, next, m)
 	if sameService(s, next) {
 		return
 	}
@@ -183,7 +188,7 @@ func turned(before, reported []muster.CheckResult, now time.Time) []muster.Check
 func sameService(a, b *muster.Service) bool {
 	same := func(x, y muster.CheckResult) bool { return x.Name == y.Name && x.Status == y.Status }
 	return a.SHA256 == b.SHA256 && a.Status == b.Status && a.StatusReason == b.StatusReason &&
-		a.Health == b.Health && a.HealthReason == b.HealthReason &&
+		a.Health == b.Health && a.HealthReason == b.HealthReason && equalPointees(a.Replica, b.Replica) &&
 		a.Restarts == b.Restarts && equalPointees(a.PID, b.PID) && equalPointees(a.ExitCode, b.ExitCode) &&
 		slices.EqualFunc(a.CheckResults, b.CheckResults, same)
 }
@@ -192,21 +197,40 @@ func sameService(a, b *muster.Service) bool {
 type outputs struct {
 	mu sync.RWMutex
 	of map[muster.ServiceID][]muster.CheckResult
+	// bad has the last results that were not OK, which explain a flap after the check has recovered.
+	bad map[muster.ServiceID][]muster.CheckResult
 }
 
 func (o *outputs) keep(id muster.ServiceID, results []muster.CheckResult) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.of == nil {
-		o.of = map[muster.ServiceID][]muster.CheckResult{}
+		o.of, o.bad = map[muster.ServiceID][]muster.CheckResult{}, map[muster.ServiceID][]muster.CheckResult{}
 	}
 	o.of[id] = results
+	var bad []muster.CheckResult
+	for _, c := range results {
+		if c.Status != muster.CheckOK && c.Output != "" {
+			bad = append(bad, c)
+		}
+	}
+	if bad != nil {
+		o.bad[id] = bad
+	}
+}
+
+// failed returns the last results of a service's checks that were not OK.
+func (o *outputs) failed(id muster.ServiceID) []muster.CheckResult {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	return o.bad[id]
 }
 
 func (o *outputs) forget(id muster.ServiceID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	delete(o.of, id)
+	delete(o.bad, id)
 }
 
 // onto returns the service's check results with the output and time of the last run.

@@ -21,12 +21,17 @@ func (r *Registry) retainUpload(deployURL string) error {
 	return nil
 }
 
-// UsesUpload reports whether a service in the caller's scope needs an upload. For the key of a node, only the services
-// on that node count.
+// UsesUpload reports whether a service or an app in the caller's scope needs an upload. For the key of a node, only
+// the services on that node count.
 func (r *Registry) UsesUpload(ctx context.Context, checksum string) bool {
 	v, node := r.Seen(ctx).view(), muster.PrincipalOf(ctx).NodeUID
 	for s := range v.ServicesUsing(checksum) {
 		if node == "" || node == state.NodeOf(v.AnyInstance(s.InstanceID)) {
+			return true
+		}
+	}
+	for release := range pinnedReleases(v) {
+		if node == "" && muster.UploadChecksum(release.Spec.DeployURL) == checksum {
 			return true
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster"
@@ -71,7 +72,7 @@ func (s *Server) copyInto(ctx context.Context, b *snapshot, images bool) error {
 	if err := b.add(AdminKeyFile(s.options.DataDir)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	if err := s.addUploads(ctx, b, state.Services); err != nil {
+	if err := s.addUploads(ctx, b, state); err != nil {
 		return err
 	}
 	return b.addImages(s.images.Files, state, images)
@@ -127,7 +128,23 @@ func (b *snapshot) addImages(filesOf func(digest string) []string, state *muster
 			return err
 		}
 	}
+	for _, release := range pinnedReleases(state) {
+		if err := add(release.ImageDigest); err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// pinnedReleases returns the releases whose images and uploads the server retains.
+func pinnedReleases(state *muster.State) []*muster.Release {
+	pinned := map[string]bool{}
+	for _, a := range state.Apps {
+		for _, number := range a.PinnedReleases() {
+			pinned[muster.ReleaseID(a.ID, number)] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(state.Releases), func(r *muster.Release) bool { return !pinned[r.ID] })
 }
 
 // write writes the backup.

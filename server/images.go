@@ -43,10 +43,10 @@ func (s *Server) openImages() (err error) {
 		}
 	}
 	s.images, err = images.Open(images.Options{
-		Dir:           filepath.Join(o.DataDir, imagesDir),
-		Limits:        o.Images,
-		Reserve:       o.ImageReserve,
-		Architectures: func() []string { return s.registry.Architectures() },
+		Dir:     filepath.Join(o.DataDir, imagesDir),
+		Limits:  o.Images,
+		Reserve: o.ImageReserve,
+		Cluster: architectures{s},
 	})
 	return err
 }
@@ -258,3 +258,9 @@ func (s *Server) sweepFiles(ctx context.Context) error {
 		}
 	}
 }
+
+// architectures asks the registry, which is opened after the images.
+type architectures struct{ s *Server }
+
+// Architectures returns those of the cluster's nodes.
+func (a architectures) Architectures() []string { return a.s.registry.Architectures() }

@@ -79,6 +79,9 @@ type Options struct {
 	// PingInterval is the interval of pings on a WebSocket, at most 20 s. Two missed pings close it. Default: 20 s.
 	PingInterval time.Duration
 
+	// RolloutStep is called after each committed step of an app, for tests that kill the server. Default: none.
+	RolloutStep func(step, app string)
+
 	Now    func() time.Time // clock for certificates; default: time.Now
 	Logger *slog.Logger     // default: slog.Default()
 }

@@ -106,6 +106,7 @@ func (s *Server) assemble(ctx context.Context) (err error) {
 	rules := o.registry()
 	rules.Probe = s.heard(newProbe(s.Addr(), s.authority))
 	deps := registry.Deps{Store: s.store, History: s.store, Hub: s.hub, Agents: s.agents, Logger: s.log, KeysChanged: s.expel}
+	deps.RolloutStep = s.options.RolloutStep
 	if s.authority != nil {
 		deps.Certificates = s.authority
 	}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster"
@@ -92,8 +93,12 @@ func (s *Server) sweepUploads(ctx context.Context) {
 
 // addUploads adds the uploads of services to a backup. Unlike images, they are always included: the server may have the
 // only copy. The manifest lists missing and damaged uploads.
-func (s *Server) addUploads(ctx context.Context, b *snapshot, services []*muster.Service) (err error) {
-	faults := map[string]string{}
+func (s *Server) addUploads(ctx context.Context, b *snapshot, state *muster.State) (err error) {
+	faults, services := map[string]string{}, slices.Clone(state.Services)
+	for _, r := range pinnedReleases(state) { // a stopped app has no services
+		services = append(services,
+			&muster.Service{ID: muster.ServiceID(r.ID), Name: r.Spec.Name, DeployURL: r.Spec.DeployURL})
+	}
 	for _, service := range services {
 		checksum := muster.UploadChecksum(service.DeployURL)
 		if checksum == "" || service.Gone() {

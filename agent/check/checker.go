@@ -26,6 +26,9 @@ type Options struct {
 	// Stuck is called from any goroutine after each run of a check that has been CRITICAL for three runs in a row. A
 	// check that has never been OK is not stuck until a minute after its initial delay. Default: no call.
 	Stuck func(check string)
+	// Hurry is called from any goroutine. While it returns true, checks run every second, whatever their interval.
+	// Default: they never do.
+	Hurry func() bool
 }
 
 // start returns when the service started, by the monotonic clock, so that setting the wall clock has no effect.
@@ -146,9 +149,18 @@ func (c *Checker) run(ctx context.Context, s *state) (Outcome, bool) {
 
 // repeat runs a check at each interval, measured from start to start. Missed runs are not made up for.
 func (c *Checker) repeat(ctx context.Context, s *state) {
-	tick := time.NewTicker(s.check.Interval)
+	interval := s.check.Interval
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
+		next := s.check.Interval
+		if c.o.Hurry != nil && c.o.Hurry() {
+			next = min(next, time.Second)
+		}
+		if next != interval {
+			interval = next
+			tick.Reset(interval)
+		}
 		select {
 		case <-ctx.Done():
 			return

@@ -47,7 +47,10 @@ func (u *unit) expose(ctx context.Context, w wanted, started time.Time) {
 	u.stopChecks()
 	checks, cancel := context.WithCancel(ctx)
 	c := &checking{
-		checker:    check.New(check.Options{Checks: w.service.Checks, Probe: u.probe(w), Started: started, Changed: u.nudge, Slots: u.m.slots, Stuck: stuck}),
+		checker: check.New(check.Options{
+			Checks: w.service.Checks, Probe: u.probe(w), Started: started, Changed: u.nudge, Slots: u.m.slots,
+			Stuck: stuck, Hurry: u.onStandby,
+		}),
 		generation: w.service.Generation,
 		machine:    w.machine,
 		started:    started,
@@ -61,6 +64,12 @@ func (u *unit) expose(ctx context.Context, w wanted, started time.Time) {
 	u.mu.Lock()
 	u.checking = c
 	u.mu.Unlock()
+}
+
+// onStandby reports whether the service is a replica whose rollout waits for its checks.
+func (u *unit) onStandby() bool {
+	s := u.wanted().service
+	return s != nil && s.Standby
 }
 
 // onStuck returns the function that restarts the service when a check stays CRITICAL; nil if that was not requested.
@@ -78,8 +87,35 @@ func (u *unit) publish(w wanted) {
 	case p.Port == 0: // the registry has given it to another service
 		u.m.publisher.set(u.id, nil)
 	default:
-		u.m.publisher.set(u.id, &Port{Published: *p, Owner: u.id, Addr: w.addr, To: w.service.Port})
+		port := &Port{Published: *p, Owner: u.id, Addr: w.addr, To: w.service.Port, Shared: w.service.SharedPort}
+		if port.Shared != "" {
+			port.Use = u.portUse(w)
+		}
+		u.m.publisher.set(u.id, port)
 	}
+}
+
+// portUse returns the use of a shared port. A replica whose checks have no result, as after a restart of its process,
+// is not known to work. If an earlier agent started it, it serves until a check fails.
+func (u *unit) portUse(w wanted) PortUse {
+	u.mu.Lock()
+	c := u.checking
+	u.mu.Unlock()
+	health := muster.HealthUnknown
+	if c != nil {
+		health, _ = worst(c.checker.Results())
+	} else if len(w.service.Checks) == 0 {
+		health = muster.HealthOK
+	}
+	switch {
+	case w.service.Standby:
+		return Standby
+	case w.service.Desired != muster.WantRunning, !w.drained.IsZero():
+		return Fallback
+	case health == muster.HealthOK, health == muster.HealthUnknown && u.adopted && !u.mending:
+		return Serve
+	}
+	return Fallback
 }
 
 // withdraw releases the service's node port and stops its checks.
@@ -150,6 +186,7 @@ func (u *unit) tellRunning(w wanted, p proc.Status) time.Duration {
 		return time.Second // or earlier: the publisher wakes the unit
 	}
 	r.Health, r.HealthReason = u.judge(c)
+	r.Forwarded = reason == "" && u.m.publisher.serves(u.id)
 	if reason != "" {
 		r.Health, r.HealthReason = muster.HealthBad, "its node port is not available: "+reason
 	}

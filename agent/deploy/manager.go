@@ -31,7 +31,22 @@ type Port struct {
 	Owner muster.ServiceID
 	Addr  string // IP address of the instance
 	To    int    // port of the service
+	// Shared is the app whose replicas share the port; empty: the port is the service's own.
+	Shared muster.AppID
+	Use    PortUse // of a shared port
 }
+
+// PortUse says whether a replica should get new connections at a shared port.
+type PortUse int
+
+// The uses of a shared port.
+const (
+	Serve PortUse = iota
+	// Fallback is for a replica that drains or is unhealthy. It gets connections only while none on the node serves.
+	Fallback
+	// Standby is for a replica that has not been admitted. It gets no connections, but learns if the port is taken.
+	Standby
+)
 
 // Ports publishes ports of the node.
 type Ports interface {

@@ -59,6 +59,13 @@ func (p *publisher) outcome(id muster.ServiceID) (reason string, tried bool) {
 	return p.failed[id], !has || p.tried[id] == wanted
 }
 
+// serves reports whether the last attempt was to forward a shared port to the service.
+func (p *publisher) serves(id muster.ServiceID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.tried[id].Shared != "" && p.tried[id].Use == Serve
+}
+
 func (p *publisher) run(ctx context.Context) error {
 	// Ports that an earlier agent published stay until the desired state is known.
 	select {

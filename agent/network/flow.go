@@ -28,7 +28,7 @@ type forwardedFlows Publication
 
 // MatchConntrackFlow implements netlink.CustomConntrackFilter.
 func (f forwardedFlows) MatchConntrackFlow(flow *netlink.ConntrackFlow) bool {
-	return isDatagramTo(flow, f.Port) && flow.Reverse.SrcIP.Equal(f.To.Addr().AsSlice())
+	return isDatagramTo(flow, f.Port) && Publication(f).answers(flow)
 }
 
 // missedFlows selects the UDP flows to a published port that do not reach its instance.
@@ -36,8 +36,13 @@ type missedFlows Publication
 
 // MatchConntrackFlow implements netlink.CustomConntrackFilter.
 func (f missedFlows) MatchConntrackFlow(flow *netlink.ConntrackFlow) bool {
-	return isDatagramTo(flow, f.Port) && isOwn(flow.Forward.DstIP) &&
-		(!flow.Reverse.SrcIP.Equal(f.To.Addr().AsSlice()) || flow.Reverse.SrcPort != f.To.Port())
+	return isDatagramTo(flow, f.Port) && isOwn(flow.Forward.DstIP) && !Publication(f).answers(flow)
+}
+
+// answers reports whether a flow leads to one of the targets.
+func (p Publication) answers(flow *netlink.ConntrackFlow) bool {
+	addr, _ := netip.AddrFromSlice(flow.Reverse.SrcIP)
+	return slices.Contains(p.targets(), netip.AddrPortFrom(addr.Unmap(), flow.Reverse.SrcPort))
 }
 
 func isDatagramTo(flow *netlink.ConntrackFlow, port int) bool {

@@ -27,6 +27,9 @@ type Publication struct {
 	// At is the node's address at which other hosts reach the port; zero: all of its addresses. At a loopback address,
 	// only the node and its instances reach it.
 	At netip.Addr
+	// Also has further instances, without To. New connections are spread over all, and existing ones stay where they
+	// are when the set changes.
+	Also Targets
 }
 
 // gate identifies a publication: each protocol and port of the node has at most one.
@@ -107,8 +110,8 @@ func (p *Publisher) Publish(want Publication) (Publication, error) {
 		}
 	}
 	there := p.all[want.gate()]
-	if there != nil && there.Owner != want.Owner {
-		return Publication{}, muster.Errorf(muster.Conflict, "port %s of this node is forwarded to %s: choose another port, or omit it to get a free one", want.gate(), there.Owner)
+	if err := there.refuse(want); err != nil {
+		return Publication{}, err
 	}
 	if there == nil && held < 0 {
 		var err error
@@ -126,7 +129,18 @@ func (p *Publisher) Publish(want Publication) (Publication, error) {
 	return want, next.relay()
 }
 
+// refuse returns an error if p, which may be nil, has the port for another owner.
+func (p *published) refuse(want Publication) error {
+	if p == nil || p.Owner == want.Owner {
+		return nil
+	}
+	return muster.Errorf(muster.Conflict,
+		"port %s of this node is forwarded to %s: choose another port, or omit it to get a free one", p.gate(), p.Owner)
+}
+
 func (p Publication) validate() error {
+	targets := p.targets()
+	invalid := slices.IndexFunc(targets, func(to netip.AddrPort) bool { return !to.Addr().Is4() || to.Port() == 0 })
 	switch {
 	case p.Owner == "" || len(p.Owner) > muster.MaxNameBytes:
 		return muster.InvalidField("owner", "%.80q is not a valid owner", p.Owner)
@@ -134,8 +148,10 @@ func (p Publication) validate() error {
 		return muster.InvalidField("protocol", "%q is not supported; use TCP or UDP", p.Protocol)
 	case p.Port < 0 || p.Port > 65535:
 		return muster.InvalidField("port", "%d is not between 1 and 65535", p.Port)
-	case !p.To.Addr().Is4() || p.To.Port() == 0:
-		return muster.InvalidField("to", "%s is not an IPv4 address with a port", p.To)
+	case invalid >= 0:
+		return muster.InvalidField("to", "%s is not an IPv4 address with a port", targets[invalid])
+	case len(targets) > buckets || slices.Contains(targets[1:], p.To):
+		return muster.InvalidField("also", "it has the first target again, or more than %d others", buckets-1)
 	case p.At.IsValid() && (!p.At.Is4() || !p.At.IsLoopback() && !isLocal(p.At)):
 		return muster.Errorf(muster.Invalid,
 			"%s is not an IPv4 address of this node; add it to the node, or deploy with another address", p.At)
@@ -143,9 +159,10 @@ func (p Publication) validate() error {
 	return nil
 }
 
-// relay starts relaying IPv6 to the instance, and replaces a relay to another address.
+// relay starts relaying IPv6 to the instances, or changes the targets of new connections.
 func (p *published) relay() (err error) {
-	if p.six != nil && p.six.to == p.To && p.six.inner == p.At.IsValid() {
+	if p.six != nil && p.six.inner == p.At.IsValid() {
+		p.six.retarget(p.targets())
 		return nil
 	}
 	p.six.close()

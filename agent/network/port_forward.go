@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -71,7 +72,9 @@ func (n *Network) forwardPorts(all, gone []Publication, more bool) error {
 	}
 	var ended []netlink.CustomConntrackFilter
 	for _, p := range gone {
-		if p.Protocol == muster.UDP {
+		// If the port stays, queuePorts has removed the flows to targets that it no longer has.
+		stays := slices.ContainsFunc(all, func(other Publication) bool { return other.gate() == p.gate() })
+		if p.Protocol == muster.UDP && !stays {
 			ended = append(ended, forwardedFlows(p))
 		}
 	}
@@ -109,7 +112,7 @@ func (n *Network) addresses() (all []netip.Prefix, there bool, err error) {
 
 // portsFit reports whether the rules of the table are complete and were made for these networks.
 func (n *Network) portsFit(conn *nftables.Conn, beside []netip.Prefix) bool {
-	counts := map[string]int{"prerouting": 1 + len(n.limits()), "output": 1, postrouting: 1 + len(beside), "raw": 1}
+	counts := map[string]int{"prerouting": 2 + len(n.limits()), "output": 2, postrouting: 1 + len(beside), "raw": 1}
 	for name, want := range counts {
 		rules, err := conn.GetRules(n.ports(), &nftables.Chain{Name: name, Table: n.ports()})
 		if err != nil || len(rules) != want || !allHave(rules, n.noteOf(beside)) {
@@ -181,28 +184,38 @@ func (n *Network) ledIn(conn *nftables.Conn) ([]Publication, error) {
 		return nil, fmt.Errorf("read the forwarded ports from the nftables table %s: %w", n.ports().Name, err)
 	}
 	var all []Publication
+	shared := n.sharedIn(conn)
 	for _, e := range found {
-		if len(e.Key) < 6 || len(e.Val) < 6 {
-			continue
+		if p, ok := publicationOf(e); ok {
+			p.Also = others(shared[p.gate()], p.To)
+			all = append(all, p)
 		}
-		p := Publication{Protocol: muster.TCP, Port: int(binary.BigEndian.Uint16(e.Key[4:]))}
-		p.readComment(e.Comment)
-		if e.Key[0] == unix.IPPROTO_UDP {
-			p.Protocol = muster.UDP
-		}
-		p.To = netip.AddrPortFrom(netip.AddrFrom4([4]byte(e.Val[:4])), binary.BigEndian.Uint16(e.Val[4:]))
-		all = append(all, p)
 	}
 	return all, nil
+}
+
+// publicationOf reads an element of portMap or sharedMap.
+func publicationOf(e nftables.SetElement) (Publication, bool) {
+	if len(e.Key) < 8 || len(e.Val) < 6 {
+		return Publication{}, false
+	}
+	e.Key = e.Key[len(e.Key)-8:] // without a bucket
+	p := Publication{Protocol: muster.TCP, Port: int(binary.BigEndian.Uint16(e.Key[4:]))}
+	p.readComment(e.Comment)
+	if e.Key[0] == unix.IPPROTO_UDP {
+		p.Protocol = muster.UDP
+	}
+	p.To = netip.AddrPortFrom(netip.AddrFrom4([4]byte(e.Val[:4])), binary.BigEndian.Uint16(e.Val[4:]))
+	return p, true
 }
 
 // postrouting is the name of the chain that masquerades, in both tables.
 const postrouting = "postrouting"
 
-// addPorts creates the table with its map and chains, and replaces an existing one.
-func (n *Network) addPorts(conn *transaction, ports *nftables.Set, beside []netip.Prefix) error {
+// addPorts creates the table with its maps and chains, and replaces an existing one.
+func (n *Network) addPorts(conn *transaction, ports, shared *nftables.Set, beside []netip.Prefix) error {
 	table := conn.renew(ports.Table)
-	if err := conn.AddSet(ports, nil); err != nil {
+	if err := errors.Join(conn.AddSet(ports, nil), conn.AddSet(shared, nil)); err != nil {
 		return err
 	}
 	chain := func(name string, kind nftables.ChainType, hook *nftables.ChainHook, priority *nftables.ChainPriority) *nftables.Chain {
@@ -219,8 +232,10 @@ func (n *Network) addPorts(conn *transaction, ports *nftables.Set, beside []neti
 		}
 		rule(others, exprs)
 	}
+	rule(others, toThisNode(), lookUpShared(shared))
 	rule(others, toThisNode(), lookUp(ports))
 	itself := chain("output", nftables.ChainTypeNAT, nftables.ChainHookOutput, nftables.ChainPriorityNATDest)
+	rule(itself, toThisNode(), lookUpShared(shared))
 	rule(itself, toThisNode(), lookUp(ports))
 	// Connections from the node's loopback and from instances on the bridge are masqueraded, so that answers return
 	// through the node.
@@ -244,10 +259,13 @@ func toThisNode() []expr.Any {
 }
 
 // lookUp redirects a packet to the destination in the map for its protocol and port. Other packets continue unchanged.
-func lookUp(ports *nftables.Set) []expr.Any {
+func lookUp(ports *nftables.Set) []expr.Any { return lookUpFrom(first, ports) }
+
+// lookUpFrom does the same as lookUp for a key in which the protocol is in this register.
+func lookUpFrom(register uint32, ports *nftables.Set) []expr.Any {
 	return []expr.Any{
-		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: first},
-		&expr.Payload{DestRegister: second, Base: expr.PayloadBaseTransportHeader, Offset: 2, Len: 2},
+		&expr.Meta{Key: expr.MetaKeyL4PROTO, Register: register},
+		&expr.Payload{DestRegister: register + 1, Base: expr.PayloadBaseTransportHeader, Offset: 2, Len: 2},
 		&expr.Lookup{SourceRegister: wide, DestRegister: wide, IsDestRegSet: true, SetName: ports.Name, SetID: ports.ID},
 		&expr.NAT{Type: expr.NATTypeDestNAT, Family: unix.NFPROTO_IPV4, RegAddrMin: first, RegProtoMin: second},
 	}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -24,12 +25,13 @@ const (
 // relay forwards IPv6 connections and datagrams at a port to an instance over IPv4, because instances have no IPv6. The
 // service sees the node as its peer. Connections end when the Publisher closes.
 type relay struct {
-	to     netip.AddrPort
 	inner  bool      // only for the node itself
 	closer io.Closer // the listener
 
 	mu     sync.Mutex
 	closed bool
+	to     []netip.AddrPort
+	turn   int // of the last connection in to
 	peers  map[string]io.Closer
 	work   sync.WaitGroup
 }
@@ -37,7 +39,7 @@ type relay struct {
 // newRelay starts a relay. It returns nil without an error if the node has no IPv6. CONFLICT: a process has the port
 // for IPv6.
 func newRelay(p Publication) (*relay, error) {
-	r := &relay{to: p.To, inner: p.At.IsValid(), peers: map[string]io.Closer{}}
+	r := &relay{to: p.targets(), inner: p.At.IsValid(), peers: map[string]io.Closer{}}
 	host := "::"
 	if r.inner {
 		host = "::1"
@@ -83,6 +85,26 @@ func (r *relay) close() {
 	r.work.Wait()
 }
 
+// retarget sets the targets of new connections. Senders of datagrams to other targets start again.
+func (r *relay) retarget(to []netip.AddrPort) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.to = to
+	for _, peer := range r.peers {
+		if udp, ok := peer.(*net.UDPConn); ok && !slices.Contains(to, udp.RemoteAddr().(*net.UDPAddr).AddrPort()) {
+			_ = udp.Close()
+		}
+	}
+}
+
+// target returns the target of a new connection.
+func (r *relay) target() netip.AddrPort {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.turn = (r.turn + 1) % len(r.to)
+	return r.to[r.turn]
+}
+
 // enter adds a peer; false: there are too many, or the relay is closed.
 func (r *relay) enter(name string, peer io.Closer) bool {
 	r.mu.Lock()
@@ -125,7 +147,7 @@ func (r *relay) accept(listener net.Listener) {
 
 // pass copies data between a caller and the service until both directions have ended.
 func (r *relay) pass(caller *net.TCPConn) {
-	conn, err := net.DialTimeout("tcp4", r.to.String(), relayConnect)
+	conn, err := net.DialTimeout("tcp4", r.target().String(), relayConnect)
 	if err != nil {
 		_ = caller.SetLinger(0) // resets the connection: the nearest to refusing it
 		return
@@ -183,7 +205,7 @@ func (r *relay) gone(name string) bool {
 // answer opens a socket to the service for a sender, and forwards the service's answers until the sender has been
 // silent for relayIdle. Nil: there are too many senders, or the socket cannot be opened.
 func (r *relay) answer(packets net.PacketConn, to net.Addr) *net.UDPConn {
-	service, err := net.DialUDP("udp4", nil, net.UDPAddrFromAddrPort(r.to))
+	service, err := net.DialUDP("udp4", nil, net.UDPAddrFromAddrPort(r.target()))
 	if err != nil {
 		return nil
 	}

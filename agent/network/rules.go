@@ -160,19 +160,22 @@ func (n *Network) queuePorts(t *transaction, there bool, beside []netip.Prefix) 
 		t.remove(n.ports())
 		return nil
 	}
-	ports := n.portMap()
+	ports, shared := n.portMap(), n.sharedMap()
 	if !t.tables[ports.Table.Name] || !n.portsFit(t.Conn, beside) {
 		t.changed, t.missed = true, append(t.missed, missedBy(n.want.ports)...)
-		if err := n.addPorts(t, ports, beside); err != nil {
+		if err := n.addPorts(t, ports, shared, beside); err != nil {
 			return err
 		}
-		return t.SetAddElements(ports, elements(n.want.ports))
+		return errors.Join(t.SetAddElements(ports, elements(n.want.ports)), n.queueShared(t, shared, nil, n.want.ports))
 	}
 	now, err := n.ledIn(t.Conn)
 	if err != nil {
 		return err
 	}
 	missing, gone := without(n.want.ports, now), without(now, n.want.ports)
+	if err := n.queueShared(t, shared, gone, missing); err != nil {
+		return err
+	}
 	if len(gone) > 0 {
 		t.changed = true
 		if err := t.SetDeleteElements(ports, keys(elements(gone))); err != nil {

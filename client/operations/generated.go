@@ -182,6 +182,149 @@ func (v *AnswerAgentRequestResponse) GetAnswerAgentRequest() *AnswerAgentRequest
 	return v.AnswerAgentRequest
 }
 
+// App includes the GraphQL fields of App requested by the fragment App.
+// The GraphQL type's documentation follows.
+//
+// A number of equal replicas. Each is a service in an instance of its own.
+type App struct {
+	// The id of the app, such as `app-1`; never reused.
+	ID muster.AppID `json:"id"`
+	// The project of the app.
+	Project string `json:"project"`
+	// The name of the app, unique in its project.
+	Name string `json:"name"`
+	// The requested number of replicas.
+	Replicas int `json:"replicas"`
+	// The number of replicas that are healthy and get requests.
+	ReadyReplicas int `json:"readyReplicas"`
+	// The number of ready replicas that run `targetRelease`.
+	UpdatedReplicas int `json:"updatedReplicas"`
+	// The observed status.
+	Status muster.AppStatus `json:"status"`
+	// What the app waits for, or what has gone wrong; empty if there is nothing to say.
+	StatusReason string `json:"statusReason"`
+	// The requested status.
+	Desired muster.DesiredStatus `json:"desired"`
+	// Whether its rollout is paused.
+	Paused bool `json:"paused"`
+	// The release that all replicas should run; 0 if the only releases have failed.
+	TargetRelease int `json:"targetRelease"`
+	// The last release whose rollout completed; 0 for none. It differs from `targetRelease` during a rollout.
+	CurrentRelease int `json:"currentRelease"`
+	// The release to which `rollbackApp` returns after a rollout has completed; 0 for none.
+	PreviousRelease int `json:"previousRelease"`
+	// The highest number of a release.
+	LatestRelease int `json:"latestRelease"`
+	// How replicas are replaced.
+	Rollout Rollout `json:"rollout"`
+	// The time of its first deployment.
+	CreatedAt time.Time `json:"createdAt"`
+	// The revision of its last change.
+	Revision int64 `json:"revision"`
+}
+
+// GetID returns App.ID, and is useful for accessing the field via an interface.
+func (v *App) GetID() muster.AppID { return v.ID }
+
+// GetProject returns App.Project, and is useful for accessing the field via an interface.
+func (v *App) GetProject() string { return v.Project }
+
+// GetName returns App.Name, and is useful for accessing the field via an interface.
+func (v *App) GetName() string { return v.Name }
+
+// GetReplicas returns App.Replicas, and is useful for accessing the field via an interface.
+func (v *App) GetReplicas() int { return v.Replicas }
+
+// GetReadyReplicas returns App.ReadyReplicas, and is useful for accessing the field via an interface.
+func (v *App) GetReadyReplicas() int { return v.ReadyReplicas }
+
+// GetUpdatedReplicas returns App.UpdatedReplicas, and is useful for accessing the field via an interface.
+func (v *App) GetUpdatedReplicas() int { return v.UpdatedReplicas }
+
+// GetStatus returns App.Status, and is useful for accessing the field via an interface.
+func (v *App) GetStatus() muster.AppStatus { return v.Status }
+
+// GetStatusReason returns App.StatusReason, and is useful for accessing the field via an interface.
+func (v *App) GetStatusReason() string { return v.StatusReason }
+
+// GetDesired returns App.Desired, and is useful for accessing the field via an interface.
+func (v *App) GetDesired() muster.DesiredStatus { return v.Desired }
+
+// GetPaused returns App.Paused, and is useful for accessing the field via an interface.
+func (v *App) GetPaused() bool { return v.Paused }
+
+// GetTargetRelease returns App.TargetRelease, and is useful for accessing the field via an interface.
+func (v *App) GetTargetRelease() int { return v.TargetRelease }
+
+// GetCurrentRelease returns App.CurrentRelease, and is useful for accessing the field via an interface.
+func (v *App) GetCurrentRelease() int { return v.CurrentRelease }
+
+// GetPreviousRelease returns App.PreviousRelease, and is useful for accessing the field via an interface.
+func (v *App) GetPreviousRelease() int { return v.PreviousRelease }
+
+// GetLatestRelease returns App.LatestRelease, and is useful for accessing the field via an interface.
+func (v *App) GetLatestRelease() int { return v.LatestRelease }
+
+// GetRollout returns App.Rollout, and is useful for accessing the field via an interface.
+func (v *App) GetRollout() Rollout { return v.Rollout }
+
+// GetCreatedAt returns App.CreatedAt, and is useful for accessing the field via an interface.
+func (v *App) GetCreatedAt() time.Time { return v.CreatedAt }
+
+// GetRevision returns App.Revision, and is useful for accessing the field via an interface.
+func (v *App) GetRevision() int64 { return v.Revision }
+
+// AppByIDResponse is returned by AppByID on success.
+type AppByIDResponse struct {
+	// Returns an app, or null. A key that is limited to some nodes sees no apps.
+	App *App `json:"app"`
+}
+
+// GetApp returns AppByIDResponse.App, and is useful for accessing the field via an interface.
+func (v *AppByIDResponse) GetApp() *App { return v.App }
+
+// AppReleasesApp includes the requested fields of the GraphQL type App.
+// The GraphQL type's documentation follows.
+//
+// A number of equal replicas. Each is a service in an instance of its own.
+type AppReleasesApp struct {
+	// The retained releases in their present state, newest first: the last 10, and older ones in use.
+	Releases []*Release `json:"releases"`
+}
+
+// GetReleases returns AppReleasesApp.Releases, and is useful for accessing the field via an interface.
+func (v *AppReleasesApp) GetReleases() []*Release { return v.Releases }
+
+// AppReleasesResponse is returned by AppReleases on success.
+type AppReleasesResponse struct {
+	// Returns an app, or null. A key that is limited to some nodes sees no apps.
+	App *AppReleasesApp `json:"app"`
+}
+
+// GetApp returns AppReleasesResponse.App, and is useful for accessing the field via an interface.
+func (v *AppReleasesResponse) GetApp() *AppReleasesApp { return v.App }
+
+// AppServicesApp includes the requested fields of the GraphQL type App.
+// The GraphQL type's documentation follows.
+//
+// A number of equal replicas. Each is a service in an instance of its own.
+type AppServicesApp struct {
+	// The services of its replicas in their present state, in order of their numbers.
+	Services []*Service `json:"services"`
+}
+
+// GetServices returns AppServicesApp.Services, and is useful for accessing the field via an interface.
+func (v *AppServicesApp) GetServices() []*Service { return v.Services }
+
+// AppServicesResponse is returned by AppServices on success.
+type AppServicesResponse struct {
+	// Returns an app, or null. A key that is limited to some nodes sees no apps.
+	App *AppServicesApp `json:"app"`
+}
+
+// GetApp returns AppServicesResponse.App, and is useful for accessing the field via an interface.
+func (v *AppServicesResponse) GetApp() *AppServicesApp { return v.App }
+
 // AuditConnection includes the GraphQL fields of AuditConnection requested by the fragment AuditConnection.
 // The GraphQL type's documentation follows.
 //
@@ -594,6 +737,38 @@ func (v *CreatedToken) GetJoinToken() *JoinToken { return v.JoinToken }
 
 // GetText returns CreatedToken.Text, and is useful for accessing the field via an interface.
 func (v *CreatedToken) GetText() string { return v.Text }
+
+// DeployAppDeployAppDeployAppPayload includes the requested fields of the GraphQL type DeployAppPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `deployApp`.
+type DeployAppDeployAppDeployAppPayload struct {
+	// The app.
+	App *App `json:"app"`
+	// The release to roll out, which may be the one that runs already.
+	Release *Release `json:"release"`
+	// The changed settings; empty for a repeated request.
+	Changes []muster.FieldChange `json:"changes"`
+}
+
+// GetApp returns DeployAppDeployAppDeployAppPayload.App, and is useful for accessing the field via an interface.
+func (v *DeployAppDeployAppDeployAppPayload) GetApp() *App { return v.App }
+
+// GetRelease returns DeployAppDeployAppDeployAppPayload.Release, and is useful for accessing the field via an interface.
+func (v *DeployAppDeployAppDeployAppPayload) GetRelease() *Release { return v.Release }
+
+// GetChanges returns DeployAppDeployAppDeployAppPayload.Changes, and is useful for accessing the field via an interface.
+func (v *DeployAppDeployAppDeployAppPayload) GetChanges() []muster.FieldChange { return v.Changes }
+
+// DeployAppResponse is returned by DeployApp on success.
+type DeployAppResponse struct {
+	// Creates an app, or changes the app of that name. If what its replicas run has changed, this creates a release and
+	// returns while it is rolled out. A rollout in progress is superseded.
+	DeployApp *DeployAppDeployAppDeployAppPayload `json:"deployApp"`
+}
+
+// GetDeployApp returns DeployAppResponse.DeployApp, and is useful for accessing the field via an interface.
+func (v *DeployAppResponse) GetDeployApp() *DeployAppDeployAppDeployAppPayload { return v.DeployApp }
 
 // DeployServiceDeployServiceDeployServicePayload includes the requested fields of the GraphQL type DeployServicePayload.
 // The GraphQL type's documentation follows.
@@ -1866,6 +2041,46 @@ type ListAccessKeysResponse struct {
 // GetAccessKeys returns ListAccessKeysResponse.AccessKeys, and is useful for accessing the field via an interface.
 func (v *ListAccessKeysResponse) GetAccessKeys() *AccessKeyConnection { return v.AccessKeys }
 
+// ListAppsAppsAppConnection includes the requested fields of the GraphQL type AppConnection.
+// The GraphQL type's documentation follows.
+//
+// A page of apps.
+type ListAppsAppsAppConnection struct {
+	// The results with their cursors.
+	Edges []ListAppsAppsAppConnectionEdgesAppEdge `json:"edges"`
+	// The position of this page in the list.
+	PageInfo PageInfo `json:"pageInfo"`
+}
+
+// GetEdges returns ListAppsAppsAppConnection.Edges, and is useful for accessing the field via an interface.
+func (v *ListAppsAppsAppConnection) GetEdges() []ListAppsAppsAppConnectionEdgesAppEdge {
+	return v.Edges
+}
+
+// GetPageInfo returns ListAppsAppsAppConnection.PageInfo, and is useful for accessing the field via an interface.
+func (v *ListAppsAppsAppConnection) GetPageInfo() PageInfo { return v.PageInfo }
+
+// ListAppsAppsAppConnectionEdgesAppEdge includes the requested fields of the GraphQL type AppEdge.
+// The GraphQL type's documentation follows.
+//
+// An app with its cursor.
+type ListAppsAppsAppConnectionEdgesAppEdge struct {
+	// The app.
+	Node *App `json:"node"`
+}
+
+// GetNode returns ListAppsAppsAppConnectionEdgesAppEdge.Node, and is useful for accessing the field via an interface.
+func (v *ListAppsAppsAppConnectionEdgesAppEdge) GetNode() *App { return v.Node }
+
+// ListAppsResponse is returned by ListApps on success.
+type ListAppsResponse struct {
+	// Lists apps, oldest first.
+	Apps *ListAppsAppsAppConnection `json:"apps"`
+}
+
+// GetApps returns ListAppsResponse.Apps, and is useful for accessing the field via an interface.
+func (v *ListAppsResponse) GetApps() *ListAppsAppsAppConnection { return v.Apps }
+
 // ListAuditResponse is returned by ListAudit on success.
 type ListAuditResponse struct {
 	// Reads the audit log, newest entry first: every attempt to change something, including refused ones.
@@ -2513,6 +2728,39 @@ func (v *PageInfo) GetStartCursor() *string { return v.StartCursor }
 // GetEndCursor returns PageInfo.EndCursor, and is useful for accessing the field via an interface.
 func (v *PageInfo) GetEndCursor() *string { return v.EndCursor }
 
+// PauseRolloutPauseRolloutPauseRolloutPayload includes the requested fields of the GraphQL type PauseRolloutPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `pauseRollout`.
+type PauseRolloutPauseRolloutPauseRolloutPayload struct {
+	// The app.
+	App *App `json:"app"`
+}
+
+// GetApp returns PauseRolloutPauseRolloutPauseRolloutPayload.App, and is useful for accessing the field via an interface.
+func (v *PauseRolloutPauseRolloutPauseRolloutPayload) GetApp() *App { return v.App }
+
+// PauseRolloutResponse is returned by PauseRollout on success.
+type PauseRolloutResponse struct {
+	// Keeps a rollout from replacing further replicas. Replacements that have begun are completed.
+	PauseRollout *PauseRolloutPauseRolloutPauseRolloutPayload `json:"pauseRollout"`
+}
+
+// GetPauseRollout returns PauseRolloutResponse.PauseRollout, and is useful for accessing the field via an interface.
+func (v *PauseRolloutResponse) GetPauseRollout() *PauseRolloutPauseRolloutPauseRolloutPayload {
+	return v.PauseRollout
+}
+
+// PlanAppResponse is returned by PlanApp on success.
+type PlanAppResponse struct {
+	// Returns what `deployApp` would change and where the scheduler would place each replica. It changes nothing, except
+	// that the server pulls an image that the cluster lacks.
+	PlanApp *muster.AppPlan `json:"planApp"`
+}
+
+// GetPlanApp returns PlanAppResponse.PlanApp, and is useful for accessing the field via an interface.
+func (v *PlanAppResponse) GetPlanApp() *muster.AppPlan { return v.PlanApp }
+
 // PullImagePullImagePullImagePayload includes the requested fields of the GraphQL type PullImagePayload.
 // The GraphQL type's documentation follows.
 //
@@ -2799,6 +3047,69 @@ func (v *RegistryLogin) GetHasCA() bool { return v.HasCA }
 // GetPlainHTTP returns RegistryLogin.PlainHTTP, and is useful for accessing the field via an interface.
 func (v *RegistryLogin) GetPlainHTTP() bool { return v.PlainHTTP }
 
+// Release includes the GraphQL fields of Release requested by the fragment Release.
+// The GraphQL type's documentation follows.
+//
+// A numbered version of an app. What its replicas run never changes.
+type Release struct {
+	// Its number in the app, from 1.
+	Number int `json:"number"`
+	// The release of which `restartApp` made this copy; 0 for a deployment.
+	RestartOf int `json:"restartOf"`
+	// The status.
+	Status muster.ReleaseStatus `json:"status"`
+	// Why it has failed, or what has replaced it.
+	StatusReason string `json:"statusReason"`
+	// For a FAILED release: the answers of the failed checks and the last log lines of the replica. Values of variables that
+	// are longer than three bytes are replaced by their names. Empty in changes from the log on disk.
+	Output string `json:"output"`
+	// The digest of the image; empty for a local image of the nodes.
+	ImageDigest string `json:"imageDigest"`
+	// The service of each replica, with all defaults.
+	Spec ReleaseSpec `json:"spec"`
+	// The names of the environment variables. Their values are sent only to nodes.
+	EnvNames []string `json:"envNames"`
+	// The command that must succeed before its first replica starts; empty for none.
+	BeforeDeploy []string `json:"beforeDeploy"`
+	// The name of the caller that deployed it.
+	Actor string `json:"actor"`
+	// The time of its deployment.
+	CreatedAt time.Time `json:"createdAt"`
+}
+
+// GetNumber returns Release.Number, and is useful for accessing the field via an interface.
+func (v *Release) GetNumber() int { return v.Number }
+
+// GetRestartOf returns Release.RestartOf, and is useful for accessing the field via an interface.
+func (v *Release) GetRestartOf() int { return v.RestartOf }
+
+// GetStatus returns Release.Status, and is useful for accessing the field via an interface.
+func (v *Release) GetStatus() muster.ReleaseStatus { return v.Status }
+
+// GetStatusReason returns Release.StatusReason, and is useful for accessing the field via an interface.
+func (v *Release) GetStatusReason() string { return v.StatusReason }
+
+// GetOutput returns Release.Output, and is useful for accessing the field via an interface.
+func (v *Release) GetOutput() string { return v.Output }
+
+// GetImageDigest returns Release.ImageDigest, and is useful for accessing the field via an interface.
+func (v *Release) GetImageDigest() string { return v.ImageDigest }
+
+// GetSpec returns Release.Spec, and is useful for accessing the field via an interface.
+func (v *Release) GetSpec() ReleaseSpec { return v.Spec }
+
+// GetEnvNames returns Release.EnvNames, and is useful for accessing the field via an interface.
+func (v *Release) GetEnvNames() []string { return v.EnvNames }
+
+// GetBeforeDeploy returns Release.BeforeDeploy, and is useful for accessing the field via an interface.
+func (v *Release) GetBeforeDeploy() []string { return v.BeforeDeploy }
+
+// GetActor returns Release.Actor, and is useful for accessing the field via an interface.
+func (v *Release) GetActor() string { return v.Actor }
+
+// GetCreatedAt returns Release.CreatedAt, and is useful for accessing the field via an interface.
+func (v *Release) GetCreatedAt() time.Time { return v.CreatedAt }
+
 // ReleaseBrakeReleaseBrakeReleaseBrakePayload includes the requested fields of the GraphQL type ReleaseBrakePayload.
 // The GraphQL type's documentation follows.
 //
@@ -2821,6 +3132,401 @@ type ReleaseBrakeResponse struct {
 func (v *ReleaseBrakeResponse) GetReleaseBrake() *ReleaseBrakeReleaseBrakeReleaseBrakePayload {
 	return v.ReleaseBrake
 }
+
+// ReleaseSpec includes the requested fields of the GraphQL type ReleaseSpec.
+// The GraphQL type's documentation follows.
+//
+// What the replicas of a release run. The fields mean the same as in `DeployServiceInput`.
+type ReleaseSpec struct {
+	// The name of the image.
+	Image string `json:"image"`
+	// The CPU limit in percent of one core.
+	CPULimit int `json:"cpuLimit"`
+	// The memory limit in MiB.
+	MemLimitMB int `json:"memLimitMb"`
+	// The disk limit in MiB; 0 for none.
+	DiskLimitMB int `json:"diskLimitMb"`
+	// The requested volumes and host directories.
+	Volumes []muster.VolumeMount `json:"volumes"`
+	// The added Linux capabilities.
+	Capabilities []string `json:"capabilities"`
+	// The labels of the instances.
+	Labels *muster.Map `json:"labels"`
+	// The only permitted node; null for any.
+	NodeID *string `json:"nodeId"`
+	// The labels that nodes must have.
+	NodeSelector *muster.Map `json:"nodeSelector"`
+	// The URL of the files; empty for none.
+	DeployURL string `json:"deployUrl"`
+	// The checksum of the files, as requested or as first downloaded.
+	SHA256 string `json:"sha256"`
+	// The command, including the entrypoint of the image.
+	Command []string `json:"command"`
+	// The user; empty for an unprivileged one.
+	User string `json:"user"`
+	// The working directory; empty for the default.
+	Dir string `json:"dir"`
+	// The signal that asks the process to end; empty for SIGTERM.
+	StopSignal string `json:"stopSignal"`
+	// The port in the instance; 0 for none.
+	Port int `json:"port"`
+	// The port of the node; null for none.
+	Publish *muster.Published `json:"publish"`
+	// The health checks.
+	Checks []muster.Check `json:"-"`
+	// The restart policy.
+	Restart muster.RestartPolicy `json:"-"`
+	// The entries in the discovery feed.
+	RegisterWhenStable []muster.RegistrationSpec `json:"-"`
+	// Whether entries are withdrawn while other hosts cannot reach the port.
+	RequireReachable bool `json:"requireReachable"`
+	// How long a replica must be healthy before it gets requests.
+	StableFor time.Duration `json:"-"`
+	// How long a replica continues to run after it was withdrawn.
+	DrainFor time.Duration `json:"-"`
+}
+
+// GetImage returns ReleaseSpec.Image, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetImage() string { return v.Image }
+
+// GetCPULimit returns ReleaseSpec.CPULimit, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetCPULimit() int { return v.CPULimit }
+
+// GetMemLimitMB returns ReleaseSpec.MemLimitMB, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetMemLimitMB() int { return v.MemLimitMB }
+
+// GetDiskLimitMB returns ReleaseSpec.DiskLimitMB, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetDiskLimitMB() int { return v.DiskLimitMB }
+
+// GetVolumes returns ReleaseSpec.Volumes, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetVolumes() []muster.VolumeMount { return v.Volumes }
+
+// GetCapabilities returns ReleaseSpec.Capabilities, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetCapabilities() []string { return v.Capabilities }
+
+// GetLabels returns ReleaseSpec.Labels, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetLabels() *muster.Map { return v.Labels }
+
+// GetNodeID returns ReleaseSpec.NodeID, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetNodeID() *string { return v.NodeID }
+
+// GetNodeSelector returns ReleaseSpec.NodeSelector, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetNodeSelector() *muster.Map { return v.NodeSelector }
+
+// GetDeployURL returns ReleaseSpec.DeployURL, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetDeployURL() string { return v.DeployURL }
+
+// GetSHA256 returns ReleaseSpec.SHA256, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetSHA256() string { return v.SHA256 }
+
+// GetCommand returns ReleaseSpec.Command, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetCommand() []string { return v.Command }
+
+// GetUser returns ReleaseSpec.User, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetUser() string { return v.User }
+
+// GetDir returns ReleaseSpec.Dir, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetDir() string { return v.Dir }
+
+// GetStopSignal returns ReleaseSpec.StopSignal, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetStopSignal() string { return v.StopSignal }
+
+// GetPort returns ReleaseSpec.Port, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetPort() int { return v.Port }
+
+// GetPublish returns ReleaseSpec.Publish, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetPublish() *muster.Published { return v.Publish }
+
+// GetChecks returns ReleaseSpec.Checks, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetChecks() []muster.Check { return v.Checks }
+
+// GetRestart returns ReleaseSpec.Restart, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetRestart() muster.RestartPolicy { return v.Restart }
+
+// GetRegisterWhenStable returns ReleaseSpec.RegisterWhenStable, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetRegisterWhenStable() []muster.RegistrationSpec { return v.RegisterWhenStable }
+
+// GetRequireReachable returns ReleaseSpec.RequireReachable, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetRequireReachable() bool { return v.RequireReachable }
+
+// GetStableFor returns ReleaseSpec.StableFor, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetStableFor() time.Duration { return v.StableFor }
+
+// GetDrainFor returns ReleaseSpec.DrainFor, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetDrainFor() time.Duration { return v.DrainFor }
+
+func (v *ReleaseSpec) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ReleaseSpec
+		Checks             []json.RawMessage `json:"checks"`
+		Restart            json.RawMessage   `json:"restart"`
+		RegisterWhenStable []json.RawMessage `json:"registerWhenStable"`
+		StableFor          json.RawMessage   `json:"stableFor"`
+		DrainFor           json.RawMessage   `json:"drainFor"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ReleaseSpec = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Checks
+		src := firstPass.Checks
+		*dst = make(
+			[]muster.Check,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			if len(src) != 0 && string(src) != "null" {
+				err = UnmarshalCheck(
+					src, dst)
+				if err != nil {
+					return fmt.Errorf(
+						"unable to unmarshal ReleaseSpec.Checks: %w", err)
+				}
+			}
+		}
+	}
+
+	{
+		dst := &v.Restart
+		src := firstPass.Restart
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalRestartPolicy(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ReleaseSpec.Restart: %w", err)
+			}
+		}
+	}
+
+	{
+		dst := &v.RegisterWhenStable
+		src := firstPass.RegisterWhenStable
+		*dst = make(
+			[]muster.RegistrationSpec,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			if len(src) != 0 && string(src) != "null" {
+				err = UnmarshalRegistrationSpec(
+					src, dst)
+				if err != nil {
+					return fmt.Errorf(
+						"unable to unmarshal ReleaseSpec.RegisterWhenStable: %w", err)
+				}
+			}
+		}
+	}
+
+	{
+		dst := &v.StableFor
+		src := firstPass.StableFor
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ReleaseSpec.StableFor: %w", err)
+			}
+		}
+	}
+
+	{
+		dst := &v.DrainFor
+		src := firstPass.DrainFor
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ReleaseSpec.DrainFor: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalReleaseSpec struct {
+	Image string `json:"image"`
+
+	CPULimit int `json:"cpuLimit"`
+
+	MemLimitMB int `json:"memLimitMb"`
+
+	DiskLimitMB int `json:"diskLimitMb"`
+
+	Volumes []muster.VolumeMount `json:"volumes"`
+
+	Capabilities []string `json:"capabilities"`
+
+	Labels *muster.Map `json:"labels"`
+
+	NodeID *string `json:"nodeId"`
+
+	NodeSelector *muster.Map `json:"nodeSelector"`
+
+	DeployURL string `json:"deployUrl"`
+
+	SHA256 string `json:"sha256"`
+
+	Command []string `json:"command"`
+
+	User string `json:"user"`
+
+	Dir string `json:"dir"`
+
+	StopSignal string `json:"stopSignal"`
+
+	Port int `json:"port"`
+
+	Publish *muster.Published `json:"publish"`
+
+	Checks []json.RawMessage `json:"checks"`
+
+	Restart json.RawMessage `json:"restart"`
+
+	RegisterWhenStable []json.RawMessage `json:"registerWhenStable"`
+
+	RequireReachable bool `json:"requireReachable"`
+
+	StableFor json.RawMessage `json:"stableFor"`
+
+	DrainFor json.RawMessage `json:"drainFor"`
+}
+
+func (v *ReleaseSpec) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ReleaseSpec) __premarshalJSON() (*__premarshalReleaseSpec, error) {
+	var retval __premarshalReleaseSpec
+
+	retval.Image = v.Image
+	retval.CPULimit = v.CPULimit
+	retval.MemLimitMB = v.MemLimitMB
+	retval.DiskLimitMB = v.DiskLimitMB
+	retval.Volumes = v.Volumes
+	retval.Capabilities = v.Capabilities
+	retval.Labels = v.Labels
+	retval.NodeID = v.NodeID
+	retval.NodeSelector = v.NodeSelector
+	retval.DeployURL = v.DeployURL
+	retval.SHA256 = v.SHA256
+	retval.Command = v.Command
+	retval.User = v.User
+	retval.Dir = v.Dir
+	retval.StopSignal = v.StopSignal
+	retval.Port = v.Port
+	retval.Publish = v.Publish
+	{
+
+		dst := &retval.Checks
+		src := v.Checks
+		*dst = make(
+			[]json.RawMessage,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			var err error
+			*dst, err = MarshalCheck(
+				&src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal ReleaseSpec.Checks: %w", err)
+			}
+		}
+	}
+	{
+
+		dst := &retval.Restart
+		src := v.Restart
+		var err error
+		*dst, err = MarshalRestartPolicy(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal ReleaseSpec.Restart: %w", err)
+		}
+	}
+	{
+
+		dst := &retval.RegisterWhenStable
+		src := v.RegisterWhenStable
+		*dst = make(
+			[]json.RawMessage,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			var err error
+			*dst, err = MarshalRegistrationSpec(
+				&src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal ReleaseSpec.RegisterWhenStable: %w", err)
+			}
+		}
+	}
+	retval.RequireReachable = v.RequireReachable
+	{
+
+		dst := &retval.StableFor
+		src := v.StableFor
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal ReleaseSpec.StableFor: %w", err)
+		}
+	}
+	{
+
+		dst := &retval.DrainFor
+		src := v.DrainFor
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal ReleaseSpec.DrainFor: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
+// RemoveAppRemoveAppRemoveAppPayload includes the requested fields of the GraphQL type RemoveAppPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `removeApp`.
+type RemoveAppRemoveAppRemoveAppPayload struct {
+	// The app.
+	App *App `json:"app"`
+}
+
+// GetApp returns RemoveAppRemoveAppRemoveAppPayload.App, and is useful for accessing the field via an interface.
+func (v *RemoveAppRemoveAppRemoveAppPayload) GetApp() *App { return v.App }
+
+// RemoveAppResponse is returned by RemoveApp on success.
+type RemoveAppResponse struct {
+	// Removes all replicas, and then the app with its releases. Volumes stay.
+	RemoveApp *RemoveAppRemoveAppRemoveAppPayload `json:"removeApp"`
+}
+
+// GetRemoveApp returns RemoveAppResponse.RemoveApp, and is useful for accessing the field via an interface.
+func (v *RemoveAppResponse) GetRemoveApp() *RemoveAppRemoveAppRemoveAppPayload { return v.RemoveApp }
 
 // RemoveImageResponse is returned by RemoveImage on success.
 type RemoveImageResponse struct {
@@ -3002,6 +3708,39 @@ type ReportInstancesResponse struct {
 // GetReportInstances returns ReportInstancesResponse.ReportInstances, and is useful for accessing the field via an interface.
 func (v *ReportInstancesResponse) GetReportInstances() *ReportAnswer { return v.ReportInstances }
 
+// RestartAppResponse is returned by RestartApp on success.
+type RestartAppResponse struct {
+	// Replaces all replicas, by the rollout of a copy of their release.
+	RestartApp *RestartAppRestartAppRestartAppPayload `json:"restartApp"`
+}
+
+// GetRestartApp returns RestartAppResponse.RestartApp, and is useful for accessing the field via an interface.
+func (v *RestartAppResponse) GetRestartApp() *RestartAppRestartAppRestartAppPayload {
+	return v.RestartApp
+}
+
+// RestartAppRestartAppRestartAppPayload includes the requested fields of the GraphQL type RestartAppPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `restartApp`.
+type RestartAppRestartAppRestartAppPayload struct {
+	// The app.
+	App *App `json:"app"`
+	// The release to roll out, which may be the one that runs already.
+	Release *Release `json:"release"`
+	// The changed settings; empty for a repeated request.
+	Changes []muster.FieldChange `json:"changes"`
+}
+
+// GetApp returns RestartAppRestartAppRestartAppPayload.App, and is useful for accessing the field via an interface.
+func (v *RestartAppRestartAppRestartAppPayload) GetApp() *App { return v.App }
+
+// GetRelease returns RestartAppRestartAppRestartAppPayload.Release, and is useful for accessing the field via an interface.
+func (v *RestartAppRestartAppRestartAppPayload) GetRelease() *Release { return v.Release }
+
+// GetChanges returns RestartAppRestartAppRestartAppPayload.Changes, and is useful for accessing the field via an interface.
+func (v *RestartAppRestartAppRestartAppPayload) GetChanges() []muster.FieldChange { return v.Changes }
+
 // RestartInstanceResponse is returned by RestartInstance on success.
 type RestartInstanceResponse struct {
 	// Stops an instance as `stopInstance` does, and starts it with a new generation.
@@ -3055,6 +3794,29 @@ func (v *RestartServiceRestartServiceRestartServicePayload) GetService() *Servic
 // GetRevision returns RestartServiceRestartServiceRestartServicePayload.Revision, and is useful for accessing the field via an interface.
 func (v *RestartServiceRestartServiceRestartServicePayload) GetRevision() int64 { return v.Revision }
 
+// ResumeRolloutResponse is returned by ResumeRollout on success.
+type ResumeRolloutResponse struct {
+	// Continues a paused rollout.
+	ResumeRollout *ResumeRolloutResumeRolloutResumeRolloutPayload `json:"resumeRollout"`
+}
+
+// GetResumeRollout returns ResumeRolloutResponse.ResumeRollout, and is useful for accessing the field via an interface.
+func (v *ResumeRolloutResponse) GetResumeRollout() *ResumeRolloutResumeRolloutResumeRolloutPayload {
+	return v.ResumeRollout
+}
+
+// ResumeRolloutResumeRolloutResumeRolloutPayload includes the requested fields of the GraphQL type ResumeRolloutPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `resumeRollout`.
+type ResumeRolloutResumeRolloutResumeRolloutPayload struct {
+	// The app.
+	App *App `json:"app"`
+}
+
+// GetApp returns ResumeRolloutResumeRolloutResumeRolloutPayload.App, and is useful for accessing the field via an interface.
+func (v *ResumeRolloutResumeRolloutResumeRolloutPayload) GetApp() *App { return v.App }
+
 // RevokeAccessKeyResponse is returned by RevokeAccessKey on success.
 type RevokeAccessKeyResponse struct {
 	// Revokes an access key permanently. Its open streams and the browser sessions that were signed in with it end
@@ -3104,6 +3866,131 @@ type RevokeJoinTokenRevokeJoinTokenRevokeJoinTokenPayload struct {
 // GetJoinToken returns RevokeJoinTokenRevokeJoinTokenRevokeJoinTokenPayload.JoinToken, and is useful for accessing the field via an interface.
 func (v *RevokeJoinTokenRevokeJoinTokenRevokeJoinTokenPayload) GetJoinToken() *JoinToken {
 	return v.JoinToken
+}
+
+// RollbackAppResponse is returned by RollbackApp on success.
+type RollbackAppResponse struct {
+	// Rolls an earlier release out again, without its `beforeDeploy`.
+	RollbackApp *RollbackAppRollbackAppRollbackAppPayload `json:"rollbackApp"`
+}
+
+// GetRollbackApp returns RollbackAppResponse.RollbackApp, and is useful for accessing the field via an interface.
+func (v *RollbackAppResponse) GetRollbackApp() *RollbackAppRollbackAppRollbackAppPayload {
+	return v.RollbackApp
+}
+
+// RollbackAppRollbackAppRollbackAppPayload includes the requested fields of the GraphQL type RollbackAppPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `rollbackApp`.
+type RollbackAppRollbackAppRollbackAppPayload struct {
+	// The app.
+	App *App `json:"app"`
+	// The release to roll out, which may be the one that runs already.
+	Release *Release `json:"release"`
+	// The changed settings; empty for a repeated request.
+	Changes []muster.FieldChange `json:"changes"`
+}
+
+// GetApp returns RollbackAppRollbackAppRollbackAppPayload.App, and is useful for accessing the field via an interface.
+func (v *RollbackAppRollbackAppRollbackAppPayload) GetApp() *App { return v.App }
+
+// GetRelease returns RollbackAppRollbackAppRollbackAppPayload.Release, and is useful for accessing the field via an interface.
+func (v *RollbackAppRollbackAppRollbackAppPayload) GetRelease() *Release { return v.Release }
+
+// GetChanges returns RollbackAppRollbackAppRollbackAppPayload.Changes, and is useful for accessing the field via an interface.
+func (v *RollbackAppRollbackAppRollbackAppPayload) GetChanges() []muster.FieldChange {
+	return v.Changes
+}
+
+// Rollout includes the requested fields of the GraphQL type Rollout.
+// The GraphQL type's documentation follows.
+//
+// How the replicas of an app are replaced.
+type Rollout struct {
+	// The number of replicas that may be started before the ones that they replace have ended.
+	Surge int `json:"surge"`
+	// The number of replicas that may be stopped before their replacements are ready.
+	Unavailable int `json:"unavailable"`
+	// The time without progress after which a release fails.
+	Deadline time.Duration `json:"-"`
+}
+
+// GetSurge returns Rollout.Surge, and is useful for accessing the field via an interface.
+func (v *Rollout) GetSurge() int { return v.Surge }
+
+// GetUnavailable returns Rollout.Unavailable, and is useful for accessing the field via an interface.
+func (v *Rollout) GetUnavailable() int { return v.Unavailable }
+
+// GetDeadline returns Rollout.Deadline, and is useful for accessing the field via an interface.
+func (v *Rollout) GetDeadline() time.Duration { return v.Deadline }
+
+func (v *Rollout) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*Rollout
+		Deadline json.RawMessage `json:"deadline"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.Rollout = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Deadline
+		src := firstPass.Deadline
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal Rollout.Deadline: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalRollout struct {
+	Surge int `json:"surge"`
+
+	Unavailable int `json:"unavailable"`
+
+	Deadline json.RawMessage `json:"deadline"`
+}
+
+func (v *Rollout) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *Rollout) __premarshalJSON() (*__premarshalRollout, error) {
+	var retval __premarshalRollout
+
+	retval.Surge = v.Surge
+	retval.Unavailable = v.Unavailable
+	{
+
+		dst := &retval.Deadline
+		src := v.Deadline
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal Rollout.Deadline: %w", err)
+		}
+	}
+	return &retval, nil
 }
 
 // RotateAccessKeyResponse is returned by RotateAccessKey on success.
@@ -3157,6 +4044,27 @@ func (v *RotatedKey) GetAccessKey() *AccessKey { return v.AccessKey }
 
 // GetText returns RotatedKey.Text, and is useful for accessing the field via an interface.
 func (v *RotatedKey) GetText() string { return v.Text }
+
+// ScaleAppResponse is returned by ScaleApp on success.
+type ScaleAppResponse struct {
+	// Sets the number of replicas. Those with the highest numbers are removed first.
+	ScaleApp *ScaleAppScaleAppScaleAppPayload `json:"scaleApp"`
+}
+
+// GetScaleApp returns ScaleAppResponse.ScaleApp, and is useful for accessing the field via an interface.
+func (v *ScaleAppResponse) GetScaleApp() *ScaleAppScaleAppScaleAppPayload { return v.ScaleApp }
+
+// ScaleAppScaleAppScaleAppPayload includes the requested fields of the GraphQL type ScaleAppPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `scaleApp`.
+type ScaleAppScaleAppScaleAppPayload struct {
+	// The app.
+	App *App `json:"app"`
+}
+
+// GetApp returns ScaleAppScaleAppScaleAppPayload.App, and is useful for accessing the field via an interface.
+func (v *ScaleAppScaleAppScaleAppPayload) GetApp() *App { return v.App }
 
 // ServerInfo includes the GraphQL fields of ServerInfo requested by the fragment ServerInfo.
 // The GraphQL type's documentation follows.
@@ -3420,6 +4328,8 @@ type Service struct {
 	// Whether the service is healthy, but its entries are withheld from the discovery feed, so that load balancers do not get
 	// it. `notRegisteredBecause` has the reason.
 	Withheld bool `json:"withheld"`
+	// Its place in an app; null for a service that was deployed directly.
+	Replica *muster.Replica `json:"replica"`
 	// The observed status.
 	Status muster.ServiceStatus `json:"status"`
 	// The reason for the status.
@@ -3528,6 +4438,9 @@ func (v *Service) GetNotRegisteredBecause() string { return v.NotRegisteredBecau
 
 // GetWithheld returns Service.Withheld, and is useful for accessing the field via an interface.
 func (v *Service) GetWithheld() bool { return v.Withheld }
+
+// GetReplica returns Service.Replica, and is useful for accessing the field via an interface.
+func (v *Service) GetReplica() *muster.Replica { return v.Replica }
 
 // GetStatus returns Service.Status, and is useful for accessing the field via an interface.
 func (v *Service) GetStatus() muster.ServiceStatus { return v.Status }
@@ -3728,6 +4641,8 @@ type __premarshalService struct {
 
 	Withheld bool `json:"withheld"`
 
+	Replica *muster.Replica `json:"replica"`
+
 	Status muster.ServiceStatus `json:"status"`
 
 	StatusReason string `json:"statusReason"`
@@ -3864,6 +4779,7 @@ func (v *Service) __premarshalJSON() (*__premarshalService, error) {
 	retval.DrainUntil = v.DrainUntil
 	retval.NotRegisteredBecause = v.NotRegisteredBecause
 	retval.Withheld = v.Withheld
+	retval.Replica = v.Replica
 	retval.Status = v.Status
 	retval.StatusReason = v.StatusReason
 	retval.Health = v.Health
@@ -3980,6 +4896,27 @@ func (v *SignIn) GetPath() string { return v.Path }
 // GetExpiresAt returns SignIn.ExpiresAt, and is useful for accessing the field via an interface.
 func (v *SignIn) GetExpiresAt() time.Time { return v.ExpiresAt }
 
+// StartAppResponse is returned by StartApp on success.
+type StartAppResponse struct {
+	// Starts the replicas of a stopped app.
+	StartApp *StartAppStartAppStartAppPayload `json:"startApp"`
+}
+
+// GetStartApp returns StartAppResponse.StartApp, and is useful for accessing the field via an interface.
+func (v *StartAppResponse) GetStartApp() *StartAppStartAppStartAppPayload { return v.StartApp }
+
+// StartAppStartAppStartAppPayload includes the requested fields of the GraphQL type StartAppPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `startApp`.
+type StartAppStartAppStartAppPayload struct {
+	// The app.
+	App *App `json:"app"`
+}
+
+// GetApp returns StartAppStartAppStartAppPayload.App, and is useful for accessing the field via an interface.
+func (v *StartAppStartAppStartAppPayload) GetApp() *App { return v.App }
+
 // StartInstanceResponse is returned by StartInstance on success.
 type StartInstanceResponse struct {
 	// Starts a STOPPED or FAILED instance on its node.
@@ -4047,6 +4984,27 @@ func (v *StatusCount) GetStatus() string { return v.Status }
 
 // GetCount returns StatusCount.Count, and is useful for accessing the field via an interface.
 func (v *StatusCount) GetCount() int { return v.Count }
+
+// StopAppResponse is returned by StopApp on success.
+type StopAppResponse struct {
+	// Removes all replicas. The app keeps its settings, releases and volumes.
+	StopApp *StopAppStopAppStopAppPayload `json:"stopApp"`
+}
+
+// GetStopApp returns StopAppResponse.StopApp, and is useful for accessing the field via an interface.
+func (v *StopAppResponse) GetStopApp() *StopAppStopAppStopAppPayload { return v.StopApp }
+
+// StopAppStopAppStopAppPayload includes the requested fields of the GraphQL type StopAppPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `stopApp`.
+type StopAppStopAppStopAppPayload struct {
+	// The app.
+	App *App `json:"app"`
+}
+
+// GetApp returns StopAppStopAppStopAppPayload.App, and is useful for accessing the field via an interface.
+func (v *StopAppStopAppStopAppPayload) GetApp() *App { return v.App }
 
 // StopInstanceResponse is returned by StopInstance on success.
 type StopInstanceResponse struct {
@@ -4292,6 +5250,77 @@ func (v *VolumeState) GetName() string { return v.Name }
 // GetRemoving returns VolumeState.Removing, and is useful for accessing the field via an interface.
 func (v *VolumeState) GetRemoving() bool { return v.Removing }
 
+// WatchAppsAppChangesAppChange includes the requested fields of the GraphQL type AppChange.
+// The GraphQL type's documentation follows.
+//
+// An event of `appChanges`.
+type WatchAppsAppChangesAppChange struct {
+	// The type of the event.
+	Type muster.EventType `json:"type"`
+	// The cursor with which to resume after this event; null on PRESENT.
+	Cursor *string `json:"cursor"`
+	// The position in the change log.
+	Revision int64 `json:"revision"`
+	// The time at which the change was committed. It never decreases from one change to the next.
+	At time.Time `json:"at"`
+	// The kind of object that changed; null on SYNCED and PROGRESS.
+	Kind *muster.ChangeKind `json:"kind"`
+	// The reason for the change.
+	Reason string `json:"reason"`
+	// The name of the caller or component that made the change.
+	Actor string `json:"actor"`
+	// The status before the change; empty if the object is new.
+	PreviousStatus string `json:"previousStatus"`
+	// The status after the change.
+	Status string `json:"status"`
+	// Whether the object was deleted or no longer matches the filter. Delivered once.
+	Left bool `json:"left"`
+	// The app at this revision; null on SYNCED and PROGRESS.
+	App *App `json:"app"`
+}
+
+// GetType returns WatchAppsAppChangesAppChange.Type, and is useful for accessing the field via an interface.
+func (v *WatchAppsAppChangesAppChange) GetType() muster.EventType { return v.Type }
+
+// GetCursor returns WatchAppsAppChangesAppChange.Cursor, and is useful for accessing the field via an interface.
+func (v *WatchAppsAppChangesAppChange) GetCursor() *string { return v.Cursor }
+
+// GetRevision returns WatchAppsAppChangesAppChange.Revision, and is useful for accessing the field via an interface.
+func (v *WatchAppsAppChangesAppChange) GetRevision() int64 { return v.Revision }
+
+// GetAt returns WatchAppsAppChangesAppChange.At, and is useful for accessing the field via an interface.
+func (v *WatchAppsAppChangesAppChange) GetAt() time.Time { return v.At }
+
+// GetKind returns WatchAppsAppChangesAppChange.Kind, and is useful for accessing the field via an interface.
+func (v *WatchAppsAppChangesAppChange) GetKind() *muster.ChangeKind { return v.Kind }
+
+// GetReason returns WatchAppsAppChangesAppChange.Reason, and is useful for accessing the field via an interface.
+func (v *WatchAppsAppChangesAppChange) GetReason() string { return v.Reason }
+
+// GetActor returns WatchAppsAppChangesAppChange.Actor, and is useful for accessing the field via an interface.
+func (v *WatchAppsAppChangesAppChange) GetActor() string { return v.Actor }
+
+// GetPreviousStatus returns WatchAppsAppChangesAppChange.PreviousStatus, and is useful for accessing the field via an interface.
+func (v *WatchAppsAppChangesAppChange) GetPreviousStatus() string { return v.PreviousStatus }
+
+// GetStatus returns WatchAppsAppChangesAppChange.Status, and is useful for accessing the field via an interface.
+func (v *WatchAppsAppChangesAppChange) GetStatus() string { return v.Status }
+
+// GetLeft returns WatchAppsAppChangesAppChange.Left, and is useful for accessing the field via an interface.
+func (v *WatchAppsAppChangesAppChange) GetLeft() bool { return v.Left }
+
+// GetApp returns WatchAppsAppChangesAppChange.App, and is useful for accessing the field via an interface.
+func (v *WatchAppsAppChangesAppChange) GetApp() *App { return v.App }
+
+// WatchAppsResponse is returned by WatchApps on success.
+type WatchAppsResponse struct {
+	// Streams every change of apps, including each step of their rollouts.
+	AppChanges *WatchAppsAppChangesAppChange `json:"appChanges"`
+}
+
+// GetAppChanges returns WatchAppsResponse.AppChanges, and is useful for accessing the field via an interface.
+func (v *WatchAppsResponse) GetAppChanges() *WatchAppsAppChangesAppChange { return v.AppChanges }
+
 // WatchHealthHealthChangesHealthChange includes the requested fields of the GraphQL type HealthChange.
 // The GraphQL type's documentation follows.
 //
@@ -4325,6 +5354,8 @@ type WatchHealthHealthChangesHealthChange struct {
 	Instance *Instance `json:"instance"`
 	// The service at this revision; null for other kinds.
 	Service *Service `json:"service"`
+	// The app at this revision; null for other kinds.
+	App *App `json:"app"`
 	// The cluster condition at this revision; null for other kinds.
 	Condition *Condition `json:"condition"`
 }
@@ -4370,6 +5401,9 @@ func (v *WatchHealthHealthChangesHealthChange) GetInstance() *Instance { return 
 
 // GetService returns WatchHealthHealthChangesHealthChange.Service, and is useful for accessing the field via an interface.
 func (v *WatchHealthHealthChangesHealthChange) GetService() *Service { return v.Service }
+
+// GetApp returns WatchHealthHealthChangesHealthChange.App, and is useful for accessing the field via an interface.
+func (v *WatchHealthHealthChangesHealthChange) GetApp() *App { return v.App }
 
 // GetCondition returns WatchHealthHealthChangesHealthChange.Condition, and is useful for accessing the field via an interface.
 func (v *WatchHealthHealthChangesHealthChange) GetCondition() *Condition { return v.Condition }
@@ -4730,6 +5764,30 @@ type __AnswerAgentRequestInput struct {
 // GetInput returns __AnswerAgentRequestInput.Input, and is useful for accessing the field via an interface.
 func (v *__AnswerAgentRequestInput) GetInput() muster.AgentAnswerInput { return v.Input }
 
+// __AppByIDInput is used internally by genqlient
+type __AppByIDInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __AppByIDInput.Id, and is useful for accessing the field via an interface.
+func (v *__AppByIDInput) GetId() string { return v.Id }
+
+// __AppReleasesInput is used internally by genqlient
+type __AppReleasesInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __AppReleasesInput.Id, and is useful for accessing the field via an interface.
+func (v *__AppReleasesInput) GetId() string { return v.Id }
+
+// __AppServicesInput is used internally by genqlient
+type __AppServicesInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __AppServicesInput.Id, and is useful for accessing the field via an interface.
+func (v *__AppServicesInput) GetId() string { return v.Id }
+
 // __CordonNodeInput is used internally by genqlient
 type __CordonNodeInput struct {
 	Id     string `json:"id"`
@@ -4885,6 +5943,76 @@ func (v *__CreateSignInInput) __premarshalJSON() (*__premarshal__CreateSignInInp
 		if err != nil {
 			return nil, fmt.Errorf(
 				"unable to marshal __CreateSignInInput.Ttl: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
+// __DeployAppInput is used internally by genqlient
+type __DeployAppInput struct {
+	Input muster.DeployAppInput `json:"-"`
+}
+
+// GetInput returns __DeployAppInput.Input, and is useful for accessing the field via an interface.
+func (v *__DeployAppInput) GetInput() muster.DeployAppInput { return v.Input }
+
+func (v *__DeployAppInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__DeployAppInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__DeployAppInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __DeployAppInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__DeployAppInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__DeployAppInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__DeployAppInput) __premarshalJSON() (*__premarshal__DeployAppInput, error) {
+	var retval __premarshal__DeployAppInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalDeployAppInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __DeployAppInput.Input: %w", err)
 		}
 	}
 	return &retval, nil
@@ -5196,6 +6324,22 @@ func (v *__ListAccessKeysInput) GetFirst() *int { return v.First }
 // GetAfter returns __ListAccessKeysInput.After, and is useful for accessing the field via an interface.
 func (v *__ListAccessKeysInput) GetAfter() *string { return v.After }
 
+// __ListAppsInput is used internally by genqlient
+type __ListAppsInput struct {
+	Filter *muster.AppFilter `json:"filter"`
+	First  *int              `json:"first"`
+	After  *string           `json:"after"`
+}
+
+// GetFilter returns __ListAppsInput.Filter, and is useful for accessing the field via an interface.
+func (v *__ListAppsInput) GetFilter() *muster.AppFilter { return v.Filter }
+
+// GetFirst returns __ListAppsInput.First, and is useful for accessing the field via an interface.
+func (v *__ListAppsInput) GetFirst() *int { return v.First }
+
+// GetAfter returns __ListAppsInput.After, and is useful for accessing the field via an interface.
+func (v *__ListAppsInput) GetAfter() *string { return v.After }
+
 // __ListAuditInput is used internally by genqlient
 type __ListAuditInput struct {
 	Filter *muster.AuditFilter `json:"filter,omitempty"`
@@ -5407,6 +6551,84 @@ type __NodeByIDInput struct {
 
 // GetId returns __NodeByIDInput.Id, and is useful for accessing the field via an interface.
 func (v *__NodeByIDInput) GetId() string { return v.Id }
+
+// __PauseRolloutInput is used internally by genqlient
+type __PauseRolloutInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __PauseRolloutInput.Id, and is useful for accessing the field via an interface.
+func (v *__PauseRolloutInput) GetId() string { return v.Id }
+
+// __PlanAppInput is used internally by genqlient
+type __PlanAppInput struct {
+	Input muster.DeployAppInput `json:"-"`
+}
+
+// GetInput returns __PlanAppInput.Input, and is useful for accessing the field via an interface.
+func (v *__PlanAppInput) GetInput() muster.DeployAppInput { return v.Input }
+
+func (v *__PlanAppInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__PlanAppInput
+		Input json.RawMessage `json:"input"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__PlanAppInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Input
+		src := firstPass.Input
+		if len(src) != 0 && string(src) != "null" {
+			err = json.Unmarshal(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __PlanAppInput.Input: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__PlanAppInput struct {
+	Input json.RawMessage `json:"input"`
+}
+
+func (v *__PlanAppInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__PlanAppInput) __premarshalJSON() (*__premarshal__PlanAppInput, error) {
+	var retval __premarshal__PlanAppInput
+
+	{
+
+		dst := &retval.Input
+		src := v.Input
+		var err error
+		*dst, err = MarshalDeployAppInput(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __PlanAppInput.Input: %w", err)
+		}
+	}
+	return &retval, nil
+}
 
 // __PullImageInput is used internally by genqlient
 type __PullImageInput struct {
@@ -5706,6 +6928,14 @@ type __ReleaseBrakeInput struct {
 // GetReason returns __ReleaseBrakeInput.Reason, and is useful for accessing the field via an interface.
 func (v *__ReleaseBrakeInput) GetReason() string { return v.Reason }
 
+// __RemoveAppInput is used internally by genqlient
+type __RemoveAppInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __RemoveAppInput.Id, and is useful for accessing the field via an interface.
+func (v *__RemoveAppInput) GetId() string { return v.Id }
+
 // __RemoveImageInput is used internally by genqlient
 type __RemoveImageInput struct {
 	Name string `json:"name"`
@@ -5766,6 +6996,14 @@ type __ReportInstancesInput struct {
 // GetInput returns __ReportInstancesInput.Input, and is useful for accessing the field via an interface.
 func (v *__ReportInstancesInput) GetInput() muster.ReportInstancesInput { return v.Input }
 
+// __RestartAppInput is used internally by genqlient
+type __RestartAppInput struct {
+	Input muster.RestartAppInput `json:"input"`
+}
+
+// GetInput returns __RestartAppInput.Input, and is useful for accessing the field via an interface.
+func (v *__RestartAppInput) GetInput() muster.RestartAppInput { return v.Input }
+
 // __RestartInstanceInput is used internally by genqlient
 type __RestartInstanceInput struct {
 	Id string `json:"id"`
@@ -5782,6 +7020,14 @@ type __RestartServiceInput struct {
 // GetId returns __RestartServiceInput.Id, and is useful for accessing the field via an interface.
 func (v *__RestartServiceInput) GetId() string { return v.Id }
 
+// __ResumeRolloutInput is used internally by genqlient
+type __ResumeRolloutInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __ResumeRolloutInput.Id, and is useful for accessing the field via an interface.
+func (v *__ResumeRolloutInput) GetId() string { return v.Id }
+
 // __RevokeAccessKeyInput is used internally by genqlient
 type __RevokeAccessKeyInput struct {
 	Id string `json:"id"`
@@ -5797,6 +7043,14 @@ type __RevokeJoinTokenInput struct {
 
 // GetId returns __RevokeJoinTokenInput.Id, and is useful for accessing the field via an interface.
 func (v *__RevokeJoinTokenInput) GetId() string { return v.Id }
+
+// __RollbackAppInput is used internally by genqlient
+type __RollbackAppInput struct {
+	Input muster.RollbackAppInput `json:"input"`
+}
+
+// GetInput returns __RollbackAppInput.Input, and is useful for accessing the field via an interface.
+func (v *__RollbackAppInput) GetInput() muster.RollbackAppInput { return v.Input }
 
 // __RotateAccessKeyInput is used internally by genqlient
 type __RotateAccessKeyInput struct {
@@ -5886,6 +7140,14 @@ type __RotateCertificateAuthorityInput struct {
 // GetPin returns __RotateCertificateAuthorityInput.Pin, and is useful for accessing the field via an interface.
 func (v *__RotateCertificateAuthorityInput) GetPin() *string { return v.Pin }
 
+// __ScaleAppInput is used internally by genqlient
+type __ScaleAppInput struct {
+	Input muster.ScaleAppInput `json:"input"`
+}
+
+// GetInput returns __ScaleAppInput.Input, and is useful for accessing the field via an interface.
+func (v *__ScaleAppInput) GetInput() muster.ScaleAppInput { return v.Input }
+
 // __ServiceByIDInput is used internally by genqlient
 type __ServiceByIDInput struct {
 	Id string `json:"id"`
@@ -5914,6 +7176,14 @@ func (v *__ServiceLogsInput) GetTail() *int { return v.Tail }
 // GetFollow returns __ServiceLogsInput.Follow, and is useful for accessing the field via an interface.
 func (v *__ServiceLogsInput) GetFollow() *bool { return v.Follow }
 
+// __StartAppInput is used internally by genqlient
+type __StartAppInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __StartAppInput.Id, and is useful for accessing the field via an interface.
+func (v *__StartAppInput) GetId() string { return v.Id }
+
 // __StartInstanceInput is used internally by genqlient
 type __StartInstanceInput struct {
 	Id string `json:"id"`
@@ -5929,6 +7199,14 @@ type __StartServiceInput struct {
 
 // GetId returns __StartServiceInput.Id, and is useful for accessing the field via an interface.
 func (v *__StartServiceInput) GetId() string { return v.Id }
+
+// __StopAppInput is used internally by genqlient
+type __StopAppInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __StopAppInput.Id, and is useful for accessing the field via an interface.
+func (v *__StopAppInput) GetId() string { return v.Id }
 
 // __StopInstanceInput is used internally by genqlient
 type __StopInstanceInput struct {
@@ -5977,6 +7255,22 @@ type __VerifyFeedInput struct {
 
 // GetRepair returns __VerifyFeedInput.Repair, and is useful for accessing the field via an interface.
 func (v *__VerifyFeedInput) GetRepair() *bool { return v.Repair }
+
+// __WatchAppsInput is used internally by genqlient
+type __WatchAppsInput struct {
+	Since   *string           `json:"since"`
+	Initial *bool             `json:"initial"`
+	Filter  *muster.AppFilter `json:"filter"`
+}
+
+// GetSince returns __WatchAppsInput.Since, and is useful for accessing the field via an interface.
+func (v *__WatchAppsInput) GetSince() *string { return v.Since }
+
+// GetInitial returns __WatchAppsInput.Initial, and is useful for accessing the field via an interface.
+func (v *__WatchAppsInput) GetInitial() *bool { return v.Initial }
+
+// GetFilter returns __WatchAppsInput.Filter, and is useful for accessing the field via an interface.
+func (v *__WatchAppsInput) GetFilter() *muster.AppFilter { return v.Filter }
 
 // __WatchHealthInput is used internally by genqlient
 type __WatchHealthInput struct {
@@ -6263,6 +7557,322 @@ func AnswerAgentRequest(
 	return data_, err_
 }
 
+// The query executed by AppByID.
+const AppByID_Operation = `
+query AppByID ($id: ID!) {
+	app(id: $id) {
+		... App
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+`
+
+func AppByID(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *AppByIDResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "AppByID",
+		Query:  AppByID_Operation,
+		Variables: &__AppByIDInput{
+			Id: id,
+		},
+	}
+
+	data_ = &AppByIDResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by AppReleases.
+const AppReleases_Operation = `
+query AppReleases ($id: ID!) {
+	app(id: $id) {
+		releases {
+			... Release
+		}
+	}
+}
+fragment Release on Release {
+	number
+	restartOf
+	status
+	statusReason
+	output
+	imageDigest
+	spec {
+		image
+		cpuLimit
+		memLimitMb
+		diskLimitMb
+		volumes {
+			name
+			hostPath
+			path
+			readOnly
+		}
+		capabilities
+		labels
+		nodeId
+		nodeSelector
+		deployUrl
+		sha256
+		command
+		user
+		dir
+		stopSignal
+		port
+		publish {
+			port
+			protocol
+			address
+		}
+		checks {
+			name
+			kind
+			command
+			port
+			path
+			tls
+			skipVerify
+			status
+			body
+			interval
+			timeout
+			tries
+			pause
+			initialDelay
+			startPeriod
+			failAfter
+			passAfter
+		}
+		restart {
+			when
+			backoff
+			longest
+			attempts
+			window
+			onCheck
+		}
+		registerWhenStable {
+			cluster
+			protocol
+			service
+			address
+			port
+			priority
+			annotations
+			ttl
+		}
+		requireReachable
+		stableFor
+		drainFor
+	}
+	envNames
+	beforeDeploy
+	actor
+	createdAt
+}
+`
+
+func AppReleases(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *AppReleasesResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "AppReleases",
+		Query:  AppReleases_Operation,
+		Variables: &__AppReleasesInput{
+			Id: id,
+		},
+	}
+
+	data_ = &AppReleasesResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by AppServices.
+const AppServices_Operation = `
+query AppServices ($id: ID!) {
+	app(id: $id) {
+		services {
+			... Service
+		}
+	}
+}
+fragment Service on Service {
+	id
+	name
+	instanceId
+	node {
+		id
+		uid
+		addr
+	}
+	ownsInstance
+	announced
+	deployUrl
+	sha256
+	command
+	envNames
+	user
+	dir
+	stopSignal
+	port
+	publish {
+		port
+		protocol
+		address
+	}
+	checks {
+		name
+		kind
+		command
+		port
+		path
+		tls
+		skipVerify
+		status
+		body
+		interval
+		timeout
+		tries
+		pause
+		initialDelay
+		startPeriod
+		failAfter
+		passAfter
+	}
+	checkResults {
+		name
+		status
+		since
+		output
+		at
+	}
+	restart {
+		when
+		backoff
+		longest
+		attempts
+		window
+		onCheck
+	}
+	registerWhenStable {
+		cluster
+		protocol
+		service
+		address
+		port
+		priority
+		annotations
+		ttl
+	}
+	stableFor
+	requireReachable
+	drainFor
+	drainUntil
+	notRegisteredBecause
+	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
+	status
+	statusReason
+	health
+	reportedHealth
+	healthReason
+	unhealthyBecause {
+		... Evidence
+	}
+	desired
+	generation
+	restarts
+	pid
+	exitCode
+	createdAt
+	startedAt
+	endedAt
+	removedAt
+	revision
+}
+fragment Evidence on Evidence {
+	reason
+	lastBeat
+	silence
+	missedBeats
+	clockSkew
+	exitCode
+}
+`
+
+func AppServices(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *AppServicesResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "AppServices",
+		Query:  AppServices_Operation,
+		Variables: &__AppServicesInput{
+			Id: id,
+		},
+	}
+
+	data_ = &AppServicesResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by CordonNode.
 const CordonNode_Operation = `
 mutation CordonNode ($id: ID!, $reason: String!) {
@@ -6511,6 +8121,153 @@ func CreateSignIn(
 	return data_, err_
 }
 
+// The mutation executed by DeployApp.
+const DeployApp_Operation = `
+mutation DeployApp ($input: DeployAppInput!) {
+	deployApp(input: $input) {
+		app {
+			... App
+		}
+		release {
+			... Release
+		}
+		changes {
+			field
+			from
+			to
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+fragment Release on Release {
+	number
+	restartOf
+	status
+	statusReason
+	output
+	imageDigest
+	spec {
+		image
+		cpuLimit
+		memLimitMb
+		diskLimitMb
+		volumes {
+			name
+			hostPath
+			path
+			readOnly
+		}
+		capabilities
+		labels
+		nodeId
+		nodeSelector
+		deployUrl
+		sha256
+		command
+		user
+		dir
+		stopSignal
+		port
+		publish {
+			port
+			protocol
+			address
+		}
+		checks {
+			name
+			kind
+			command
+			port
+			path
+			tls
+			skipVerify
+			status
+			body
+			interval
+			timeout
+			tries
+			pause
+			initialDelay
+			startPeriod
+			failAfter
+			passAfter
+		}
+		restart {
+			when
+			backoff
+			longest
+			attempts
+			window
+			onCheck
+		}
+		registerWhenStable {
+			cluster
+			protocol
+			service
+			address
+			port
+			priority
+			annotations
+			ttl
+		}
+		requireReachable
+		stableFor
+		drainFor
+	}
+	envNames
+	beforeDeploy
+	actor
+	createdAt
+}
+`
+
+func DeployApp(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input muster.DeployAppInput,
+) (data_ *DeployAppResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "DeployApp",
+		Query:  DeployApp_Operation,
+		Variables: &__DeployAppInput{
+			Input: input,
+		},
+	}
+
+	data_ = &DeployAppResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by DeployService.
 const DeployService_Operation = `
 mutation DeployService ($input: DeployServiceInput!) {
@@ -6595,6 +8352,12 @@ fragment Service on Service {
 	drainUntil
 	notRegisteredBecause
 	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
 	status
 	statusReason
 	health
@@ -7572,6 +9335,80 @@ func ListAccessKeys(
 	return data_, err_
 }
 
+// The query executed by ListApps.
+const ListApps_Operation = `
+query ListApps ($filter: AppFilter, $first: Int, $after: String) {
+	apps(filter: $filter, first: $first, after: $after) {
+		edges {
+			node {
+				... App
+			}
+		}
+		pageInfo {
+			... PageInfo
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+fragment PageInfo on PageInfo {
+	hasNextPage
+	hasPreviousPage
+	startCursor
+	endCursor
+}
+`
+
+func ListApps(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	filter *muster.AppFilter,
+	first *int,
+	after *string,
+) (data_ *ListAppsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListApps",
+		Query:  ListApps_Operation,
+		Variables: &__ListAppsInput{
+			Filter: filter,
+			First:  first,
+			After:  after,
+		},
+	}
+
+	data_ = &ListAppsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ListAudit.
 const ListAudit_Operation = `
 query ListAudit ($filter: AuditFilter, $first: Int, $after: String) {
@@ -8533,6 +10370,12 @@ fragment Service on Service {
 	drainUntil
 	notRegisteredBecause
 	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
 	status
 	statusReason
 	health
@@ -8915,6 +10758,111 @@ func NodeByID(
 	return data_, err_
 }
 
+// The mutation executed by PauseRollout.
+const PauseRollout_Operation = `
+mutation PauseRollout ($id: ID!) {
+	pauseRollout(input: {id:$id}) {
+		app {
+			... App
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+`
+
+func PauseRollout(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *PauseRolloutResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PauseRollout",
+		Query:  PauseRollout_Operation,
+		Variables: &__PauseRolloutInput{
+			Id: id,
+		},
+	}
+
+	data_ = &PauseRolloutResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by PlanApp.
+const PlanApp_Operation = `
+query PlanApp ($input: DeployAppInput!) {
+	planApp(input: $input) {
+		creates
+		release
+		changes {
+			field
+			from
+			to
+		}
+		placements {
+			replica
+			action
+			node
+			reason
+		}
+	}
+}
+`
+
+func PlanApp(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input muster.DeployAppInput,
+) (data_ *PlanAppResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PlanApp",
+		Query:  PlanApp_Operation,
+		Variables: &__PlanAppInput{
+			Input: input,
+		},
+	}
+
+	data_ = &PlanAppResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by PullImage.
 const PullImage_Operation = `
 mutation PullImage ($reference: String!, $name: String!, $id: String!, $wait: Duration) {
@@ -9055,6 +11003,8 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 				user
 				dir
 				port
+				sharedPort
+				standby
 				publish {
 					port
 					protocol
@@ -9648,6 +11598,12 @@ fragment Service on Service {
 	drainUntil
 	notRegisteredBecause
 	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
 	status
 	statusReason
 	health
@@ -9733,6 +11689,65 @@ func ReleaseBrake(
 	}
 
 	data_ = &ReleaseBrakeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RemoveApp.
+const RemoveApp_Operation = `
+mutation RemoveApp ($id: ID!) {
+	removeApp(input: {id:$id}) {
+		app {
+			... App
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+`
+
+func RemoveApp(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *RemoveAppResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RemoveApp",
+		Query:  RemoveApp_Operation,
+		Variables: &__RemoveAppInput{
+			Id: id,
+		},
+	}
+
+	data_ = &RemoveAppResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -10013,6 +12028,12 @@ fragment Service on Service {
 	drainUntil
 	notRegisteredBecause
 	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
 	status
 	statusReason
 	health
@@ -10235,6 +12256,12 @@ fragment Service on Service {
 	drainUntil
 	notRegisteredBecause
 	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
 	status
 	statusReason
 	health
@@ -10313,6 +12340,153 @@ func ReportInstances(
 	}
 
 	data_ = &ReportInstancesResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RestartApp.
+const RestartApp_Operation = `
+mutation RestartApp ($input: RestartAppInput!) {
+	restartApp(input: $input) {
+		app {
+			... App
+		}
+		release {
+			... Release
+		}
+		changes {
+			field
+			from
+			to
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+fragment Release on Release {
+	number
+	restartOf
+	status
+	statusReason
+	output
+	imageDigest
+	spec {
+		image
+		cpuLimit
+		memLimitMb
+		diskLimitMb
+		volumes {
+			name
+			hostPath
+			path
+			readOnly
+		}
+		capabilities
+		labels
+		nodeId
+		nodeSelector
+		deployUrl
+		sha256
+		command
+		user
+		dir
+		stopSignal
+		port
+		publish {
+			port
+			protocol
+			address
+		}
+		checks {
+			name
+			kind
+			command
+			port
+			path
+			tls
+			skipVerify
+			status
+			body
+			interval
+			timeout
+			tries
+			pause
+			initialDelay
+			startPeriod
+			failAfter
+			passAfter
+		}
+		restart {
+			when
+			backoff
+			longest
+			attempts
+			window
+			onCheck
+		}
+		registerWhenStable {
+			cluster
+			protocol
+			service
+			address
+			port
+			priority
+			annotations
+			ttl
+		}
+		requireReachable
+		stableFor
+		drainFor
+	}
+	envNames
+	beforeDeploy
+	actor
+	createdAt
+}
+`
+
+func RestartApp(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input muster.RestartAppInput,
+) (data_ *RestartAppResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RestartApp",
+		Query:  RestartApp_Operation,
+		Variables: &__RestartAppInput{
+			Input: input,
+		},
+	}
+
+	data_ = &RestartAppResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -10497,6 +12671,12 @@ fragment Service on Service {
 	drainUntil
 	notRegisteredBecause
 	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
 	status
 	statusReason
 	health
@@ -10540,6 +12720,65 @@ func RestartService(
 	}
 
 	data_ = &RestartServiceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by ResumeRollout.
+const ResumeRollout_Operation = `
+mutation ResumeRollout ($id: ID!) {
+	resumeRollout(input: {id:$id}) {
+		app {
+			... App
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+`
+
+func ResumeRollout(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *ResumeRolloutResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ResumeRollout",
+		Query:  ResumeRollout_Operation,
+		Variables: &__ResumeRolloutInput{
+			Id: id,
+		},
+	}
+
+	data_ = &ResumeRolloutResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -10657,6 +12896,153 @@ func RevokeJoinToken(
 	return data_, err_
 }
 
+// The mutation executed by RollbackApp.
+const RollbackApp_Operation = `
+mutation RollbackApp ($input: RollbackAppInput!) {
+	rollbackApp(input: $input) {
+		app {
+			... App
+		}
+		release {
+			... Release
+		}
+		changes {
+			field
+			from
+			to
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+fragment Release on Release {
+	number
+	restartOf
+	status
+	statusReason
+	output
+	imageDigest
+	spec {
+		image
+		cpuLimit
+		memLimitMb
+		diskLimitMb
+		volumes {
+			name
+			hostPath
+			path
+			readOnly
+		}
+		capabilities
+		labels
+		nodeId
+		nodeSelector
+		deployUrl
+		sha256
+		command
+		user
+		dir
+		stopSignal
+		port
+		publish {
+			port
+			protocol
+			address
+		}
+		checks {
+			name
+			kind
+			command
+			port
+			path
+			tls
+			skipVerify
+			status
+			body
+			interval
+			timeout
+			tries
+			pause
+			initialDelay
+			startPeriod
+			failAfter
+			passAfter
+		}
+		restart {
+			when
+			backoff
+			longest
+			attempts
+			window
+			onCheck
+		}
+		registerWhenStable {
+			cluster
+			protocol
+			service
+			address
+			port
+			priority
+			annotations
+			ttl
+		}
+		requireReachable
+		stableFor
+		drainFor
+	}
+	envNames
+	beforeDeploy
+	actor
+	createdAt
+}
+`
+
+func RollbackApp(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input muster.RollbackAppInput,
+) (data_ *RollbackAppResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RollbackApp",
+		Query:  RollbackApp_Operation,
+		Variables: &__RollbackAppInput{
+			Input: input,
+		},
+	}
+
+	data_ = &RollbackAppResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by RotateAccessKey.
 const RotateAccessKey_Operation = `
 mutation RotateAccessKey ($id: ID!, $overlap: Duration) {
@@ -10758,6 +13144,65 @@ func RotateCertificateAuthority(
 	return data_, err_
 }
 
+// The mutation executed by ScaleApp.
+const ScaleApp_Operation = `
+mutation ScaleApp ($input: ScaleAppInput!) {
+	scaleApp(input: $input) {
+		app {
+			... App
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+`
+
+func ScaleApp(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input muster.ScaleAppInput,
+) (data_ *ScaleAppResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ScaleApp",
+		Query:  ScaleApp_Operation,
+		Variables: &__ScaleAppInput{
+			Input: input,
+		},
+	}
+
+	data_ = &ScaleAppResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ServiceByID.
 const ServiceByID_Operation = `
 query ServiceByID ($id: ID!) {
@@ -10839,6 +13284,12 @@ fragment Service on Service {
 	drainUntil
 	notRegisteredBecause
 	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
 	status
 	statusReason
 	health
@@ -10957,6 +13408,65 @@ func ServiceLogsForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessag
 	}
 	dataChan_ <- wsResp
 	return nil
+}
+
+// The mutation executed by StartApp.
+const StartApp_Operation = `
+mutation StartApp ($id: ID!) {
+	startApp(input: {id:$id}) {
+		app {
+			... App
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+`
+
+func StartApp(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *StartAppResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "StartApp",
+		Query:  StartApp_Operation,
+		Variables: &__StartAppInput{
+			Id: id,
+		},
+	}
+
+	data_ = &StartAppResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
 }
 
 // The mutation executed by StartInstance.
@@ -11132,6 +13642,12 @@ fragment Service on Service {
 	drainUntil
 	notRegisteredBecause
 	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
 	status
 	statusReason
 	health
@@ -11175,6 +13691,65 @@ func StartService(
 	}
 
 	data_ = &StartServiceResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by StopApp.
+const StopApp_Operation = `
+mutation StopApp ($id: ID!) {
+	stopApp(input: {id:$id}) {
+		app {
+			... App
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+`
+
+func StopApp(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *StopAppResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "StopApp",
+		Query:  StopApp_Operation,
+		Variables: &__StopAppInput{
+			Id: id,
+		},
+	}
+
+	data_ = &StopAppResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -11359,6 +13934,12 @@ fragment Service on Service {
 	drainUntil
 	notRegisteredBecause
 	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
 	status
 	statusReason
 	health
@@ -11674,6 +14255,99 @@ func VerifyFeed(
 	return data_, err_
 }
 
+// The subscription executed by WatchApps.
+const WatchApps_Operation = `
+subscription WatchApps ($since: Cursor, $initial: Boolean, $filter: AppFilter) {
+	appChanges(since: $since, initial: $initial, filter: $filter) {
+		type
+		cursor
+		revision
+		at
+		kind
+		reason
+		actor
+		previousStatus
+		status
+		left
+		app {
+			... App
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+`
+
+// To unsubscribe, use [graphql.WebSocketClient.Unsubscribe]
+func WatchApps(
+	ctx_ context.Context,
+	client_ graphql.WebSocketClient,
+	since *string,
+	initial *bool,
+	filter *muster.AppFilter,
+) (dataChan_ chan WatchAppsWsResponse, subscriptionID_ string, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "WatchApps",
+		Query:  WatchApps_Operation,
+		Variables: &__WatchAppsInput{
+			Since:   since,
+			Initial: initial,
+			Filter:  filter,
+		},
+	}
+
+	dataChan_ = make(chan WatchAppsWsResponse)
+	subscriptionID_, err_ = client_.Subscribe(req_, dataChan_, WatchAppsForwardData)
+
+	return dataChan_, subscriptionID_, err_
+}
+
+type WatchAppsWsResponse graphql.BaseResponse[*WatchAppsResponse]
+
+func WatchAppsForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessage) error {
+	var gqlResp graphql.Response
+	var wsResp WatchAppsWsResponse
+	err := json.Unmarshal(jsonRawMsg, &gqlResp)
+	if err != nil {
+		return err
+	}
+	if len(gqlResp.Errors) == 0 {
+		err = json.Unmarshal(jsonRawMsg, &wsResp)
+		if err != nil {
+			return err
+		}
+	} else {
+		wsResp.Errors = gqlResp.Errors
+	}
+	dataChan_, ok := interfaceChan.(chan WatchAppsWsResponse)
+	if !ok {
+		return errors.New("failed to cast interface into 'chan WatchAppsWsResponse'")
+	}
+	dataChan_ <- wsResp
+	return nil
+}
+
 // The subscription executed by WatchHealth.
 const WatchHealth_Operation = `
 subscription WatchHealth ($since: Cursor, $initial: Boolean, $filter: HealthFilter) {
@@ -11697,6 +14371,9 @@ subscription WatchHealth ($since: Cursor, $initial: Boolean, $filter: HealthFilt
 		}
 		service {
 			... Service
+		}
+		app {
+			... App
 		}
 		condition {
 			... Condition
@@ -11881,6 +14558,12 @@ fragment Service on Service {
 	drainUntil
 	notRegisteredBecause
 	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
 	status
 	statusReason
 	health
@@ -11898,6 +14581,29 @@ fragment Service on Service {
 	startedAt
 	endedAt
 	removedAt
+	revision
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
 	revision
 }
 fragment Condition on Condition {
@@ -12407,6 +15113,12 @@ fragment Service on Service {
 	drainUntil
 	notRegisteredBecause
 	withheld
+	replica {
+		appId
+		release
+		number
+		serving
+	}
 	status
 	statusReason
 	health

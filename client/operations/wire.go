@@ -14,6 +14,7 @@ import (
 var spans = map[string]bool{
 	"interval": true, "timeout": true, "pause": true, "initialDelay": true, "startPeriod": true,
 	"backoff": true, "longest": true, "window": true, "stableFor": true, "ttl": true, "drainFor": true, "drain": true,
+	"deadline": true,
 }
 
 // free are the fields whose keys are anybody's.
@@ -130,3 +131,6 @@ func MarshalRegisterServiceInput(in *muster.RegisterServiceInput) ([]byte, error
 
 // MarshalRegisterInput writes an entry to register.
 func MarshalRegisterInput(in *muster.RegisterInput) ([]byte, error) { return marshal(in) }
+
+// MarshalDeployAppInput writes the settings of an app.
+func MarshalDeployAppInput(in *muster.DeployAppInput) ([]byte, error) { return marshal(in) }

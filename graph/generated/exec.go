@@ -31,6 +31,7 @@ type Config = graphql.Config[ResolverRoot, DirectiveRoot, ComplexityRoot]
 
 type ResolverRoot interface {
 	AccessKey() AccessKeyResolver
+	App() AppResolver
 	Image() ImageResolver
 	Instance() InstanceResolver
 	JoinToken() JoinTokenResolver
@@ -90,6 +91,62 @@ type ComplexityRoot struct {
 
 	AnswerAgentRequestPayload struct {
 		Wanted func(childComplexity int) int
+	}
+
+	App struct {
+		CreatedAt       func(childComplexity int) int
+		CurrentRelease  func(childComplexity int) int
+		Desired         func(childComplexity int) int
+		ID              func(childComplexity int) int
+		LatestRelease   func(childComplexity int) int
+		Name            func(childComplexity int) int
+		Paused          func(childComplexity int) int
+		PreviousRelease func(childComplexity int) int
+		Project         func(childComplexity int) int
+		ReadyReplicas   func(childComplexity int) int
+		Releases        func(childComplexity int) int
+		Replicas        func(childComplexity int) int
+		Revision        func(childComplexity int) int
+		Rollout         func(childComplexity int) int
+		Services        func(childComplexity int) int
+		Status          func(childComplexity int) int
+		StatusReason    func(childComplexity int) int
+		TargetRelease   func(childComplexity int) int
+		UpdatedReplicas func(childComplexity int) int
+	}
+
+	AppChange struct {
+		Actor          func(childComplexity int) int
+		ActorAddr      func(childComplexity int) int
+		ActorKey       func(childComplexity int) int
+		App            func(childComplexity int) int
+		At             func(childComplexity int) int
+		Cursor         func(childComplexity int) int
+		Left           func(childComplexity int) int
+		ObjectKind     func(childComplexity int) int
+		PreviousStatus func(childComplexity int) int
+		Reason         func(childComplexity int) int
+		Revision       func(childComplexity int) int
+		Status         func(childComplexity int) int
+		Type           func(childComplexity int) int
+	}
+
+	AppConnection struct {
+		Edges      func(childComplexity int) int
+		PageInfo   func(childComplexity int) int
+		TotalCount func(childComplexity int) int
+	}
+
+	AppEdge struct {
+		Cursor func(childComplexity int) int
+		Node   func(childComplexity int) int
+	}
+
+	AppPlan struct {
+		Changes    func(childComplexity int) int
+		Creates    func(childComplexity int) int
+		Placements func(childComplexity int) int
+		Release    func(childComplexity int) int
 	}
 
 	Assignment struct {
@@ -177,6 +234,7 @@ type ComplexityRoot struct {
 		Actor            func(childComplexity int) int
 		ActorAddr        func(childComplexity int) int
 		ActorKey         func(childComplexity int) int
+		App              func(childComplexity int) int
 		At               func(childComplexity int) int
 		Condition        func(childComplexity int) int
 		Cursor           func(childComplexity int) int
@@ -189,6 +247,7 @@ type ComplexityRoot struct {
 		PreviousRevision func(childComplexity int) int
 		PreviousStatus   func(childComplexity int) int
 		Reason           func(childComplexity int) int
+		Release          func(childComplexity int) int
 		Revision         func(childComplexity int) int
 		Service          func(childComplexity int) int
 		Status           func(childComplexity int) int
@@ -289,6 +348,13 @@ type ComplexityRoot struct {
 		Objects func(childComplexity int) int
 	}
 
+	DeployAppPayload struct {
+		App      func(childComplexity int) int
+		Changes  func(childComplexity int) int
+		Release  func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	DeployServicePayload struct {
 		Revision func(childComplexity int) int
 		Service  func(childComplexity int) int
@@ -338,6 +404,12 @@ type ComplexityRoot struct {
 		Subject func(childComplexity int) int
 	}
 
+	FieldChange struct {
+		Field func(childComplexity int) int
+		From  func(childComplexity int) int
+		To    func(childComplexity int) int
+	}
+
 	ForgetNodePayload struct {
 		Node     func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -347,6 +419,7 @@ type ComplexityRoot struct {
 		Actor          func(childComplexity int) int
 		ActorAddr      func(childComplexity int) int
 		ActorKey       func(childComplexity int) int
+		App            func(childComplexity int) int
 		At             func(childComplexity int) int
 		Condition      func(childComplexity int) int
 		Cursor         func(childComplexity int) int
@@ -581,6 +654,7 @@ type ComplexityRoot struct {
 		CreateAccessKey            func(childComplexity int, input muster.CreateAccessKeyInput) int
 		CreateJoinToken            func(childComplexity int, input muster.CreateJoinTokenInput) int
 		CreateSignIn               func(childComplexity int, input CreateSignInInput) int
+		DeployApp                  func(childComplexity int, input muster.DeployAppInput) int
 		DeployService              func(childComplexity int, input muster.DeployServiceInput) int
 		Deregister                 func(childComplexity int, input muster.DeregisterInput) int
 		DrainNode                  func(childComplexity int, input muster.DrainNodeInput) int
@@ -592,11 +666,13 @@ type ComplexityRoot struct {
 		LaunchInstance             func(childComplexity int, input muster.LaunchInstanceInput) int
 		LoginRegistry              func(childComplexity int, input muster.RegistryLogin) int
 		LogoutRegistry             func(childComplexity int, input LogoutRegistryInput) int
+		PauseRollout               func(childComplexity int, input PauseRolloutInput) int
 		PullImage                  func(childComplexity int, input muster.PullImageInput) int
 		Register                   func(childComplexity int, input muster.RegisterInput) int
 		RegisterNode               func(childComplexity int, input muster.RegisterNodeInput) int
 		RegisterService            func(childComplexity int, input muster.RegisterServiceInput) int
 		ReleaseBrake               func(childComplexity int, input ReleaseBrakeInput) int
+		RemoveApp                  func(childComplexity int, input RemoveAppInput) int
 		RemoveImage                func(childComplexity int, input RemoveImageInput) int
 		RemoveNode                 func(childComplexity int, input RemoveNodeInput) int
 		RemoveService              func(childComplexity int, input RemoveServiceInput) int
@@ -604,14 +680,20 @@ type ComplexityRoot struct {
 		RenewCertificate           func(childComplexity int, input RenewCertificateInput) int
 		ReportCheck                func(childComplexity int, input muster.ReportCheckInput) int
 		ReportInstances            func(childComplexity int, input muster.ReportInstancesInput) int
+		RestartApp                 func(childComplexity int, input muster.RestartAppInput) int
 		RestartInstance            func(childComplexity int, input RestartInstanceInput) int
 		RestartService             func(childComplexity int, input RestartServiceInput) int
+		ResumeRollout              func(childComplexity int, input ResumeRolloutInput) int
 		RevokeAccessKey            func(childComplexity int, input RevokeAccessKeyInput) int
 		RevokeJoinToken            func(childComplexity int, input RevokeJoinTokenInput) int
+		RollbackApp                func(childComplexity int, input muster.RollbackAppInput) int
 		RotateAccessKey            func(childComplexity int, input RotateAccessKeyInput) int
 		RotateCertificateAuthority func(childComplexity int, input RotateCertificateAuthorityInput) int
+		ScaleApp                   func(childComplexity int, input muster.ScaleAppInput) int
+		StartApp                   func(childComplexity int, input StartAppInput) int
 		StartInstance              func(childComplexity int, input StartInstanceInput) int
 		StartService               func(childComplexity int, input StartServiceInput) int
+		StopApp                    func(childComplexity int, input StopAppInput) int
 		StopInstance               func(childComplexity int, input StopInstanceInput) int
 		StopService                func(childComplexity int, input StopServiceInput) int
 		TerminateInstance          func(childComplexity int, input TerminateInstanceInput) int
@@ -708,6 +790,11 @@ type ComplexityRoot struct {
 		StartCursor     func(childComplexity int) int
 	}
 
+	PauseRolloutPayload struct {
+		App      func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	Peer struct {
 		Addr   func(childComplexity int) int
 		ID     func(childComplexity int) int
@@ -730,6 +817,13 @@ type ComplexityRoot struct {
 		Tag     func(childComplexity int) int
 	}
 
+	Placement struct {
+		Action  func(childComplexity int) int
+		Node    func(childComplexity int) int
+		Reason  func(childComplexity int) int
+		Replica func(childComplexity int) int
+	}
+
 	Published struct {
 		Address  func(childComplexity int) int
 		Port     func(childComplexity int) int
@@ -743,6 +837,8 @@ type ComplexityRoot struct {
 
 	Query struct {
 		AccessKeys             func(childComplexity int, first *int, after *string) int
+		App                    func(childComplexity int, id string) int
+		Apps                   func(childComplexity int, filter *muster.AppFilter, first *int, after *string) int
 		Assignments            func(childComplexity int, uid string, incarnation int64) int
 		AuditLog               func(childComplexity int, filter *muster.AuditFilter, first *int, after *string) int
 		CertificateAuthorities func(childComplexity int) int
@@ -759,6 +855,7 @@ type ComplexityRoot struct {
 		Nodes                  func(childComplexity int, filter *muster.NodeFilter, first *int, after *string) int
 		PeerChanges            func(childComplexity int, uid string, incarnation int64, since string) int
 		Peers                  func(childComplexity int, uid string, incarnation int64) int
+		PlanApp                func(childComplexity int, input muster.DeployAppInput) int
 		Registrations          func(childComplexity int, cluster *string, protocol *string, service *string, address *string, preferred *bool) int
 		RegistryLogins         func(childComplexity int) int
 		ServerInfo             func(childComplexity int) int
@@ -853,8 +950,55 @@ type ComplexityRoot struct {
 		Username  func(childComplexity int) int
 	}
 
+	Release struct {
+		Actor        func(childComplexity int) int
+		AppID        func(childComplexity int) int
+		BeforeDeploy func(childComplexity int) int
+		CreatedAt    func(childComplexity int) int
+		EnvNames     func(childComplexity int) int
+		ID           func(childComplexity int) int
+		ImageDigest  func(childComplexity int) int
+		Number       func(childComplexity int) int
+		Output       func(childComplexity int) int
+		RestartOf    func(childComplexity int) int
+		Spec         func(childComplexity int) int
+		Status       func(childComplexity int) int
+		StatusReason func(childComplexity int) int
+	}
+
 	ReleaseBrakePayload struct {
 		Brake    func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
+	ReleaseSpec struct {
+		CPULimit           func(childComplexity int) int
+		Capabilities       func(childComplexity int) int
+		Checks             func(childComplexity int) int
+		Command            func(childComplexity int) int
+		DeployURL          func(childComplexity int) int
+		Dir                func(childComplexity int) int
+		DiskLimitMB        func(childComplexity int) int
+		DrainFor           func(childComplexity int) int
+		Image              func(childComplexity int) int
+		Labels             func(childComplexity int) int
+		MemLimitMB         func(childComplexity int) int
+		NodeID             func(childComplexity int) int
+		NodeSelector       func(childComplexity int) int
+		Port               func(childComplexity int) int
+		Publish            func(childComplexity int) int
+		RegisterWhenStable func(childComplexity int) int
+		RequireReachable   func(childComplexity int) int
+		Restart            func(childComplexity int) int
+		SHA256             func(childComplexity int) int
+		StableFor          func(childComplexity int) int
+		StopSignal         func(childComplexity int) int
+		User               func(childComplexity int) int
+		Volumes            func(childComplexity int) int
+	}
+
+	RemoveAppPayload struct {
+		App      func(childComplexity int) int
 		Revision func(childComplexity int) int
 	}
 
@@ -884,12 +1028,26 @@ type ComplexityRoot struct {
 		Certificate func(childComplexity int) int
 	}
 
+	Replica struct {
+		AppID   func(childComplexity int) int
+		Number  func(childComplexity int) int
+		Release func(childComplexity int) int
+		Serving func(childComplexity int) int
+	}
+
 	ReportCheckPayload struct {
 		Service func(childComplexity int) int
 	}
 
 	ReportInstancesPayload struct {
 		Remove   func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
+	RestartAppPayload struct {
+		App      func(childComplexity int) int
+		Changes  func(childComplexity int) int
+		Release  func(childComplexity int) int
 		Revision func(childComplexity int) int
 	}
 
@@ -912,6 +1070,11 @@ type ComplexityRoot struct {
 		Service  func(childComplexity int) int
 	}
 
+	ResumeRolloutPayload struct {
+		App      func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	RevokeAccessKeyPayload struct {
 		AccessKey func(childComplexity int) int
 		Revision  func(childComplexity int) int
@@ -920,6 +1083,19 @@ type ComplexityRoot struct {
 	RevokeJoinTokenPayload struct {
 		JoinToken func(childComplexity int) int
 		Revision  func(childComplexity int) int
+	}
+
+	RollbackAppPayload struct {
+		App      func(childComplexity int) int
+		Changes  func(childComplexity int) int
+		Release  func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
+	Rollout struct {
+		Deadline    func(childComplexity int) int
+		Surge       func(childComplexity int) int
+		Unavailable func(childComplexity int) int
 	}
 
 	RotateAccessKeyPayload struct {
@@ -931,6 +1107,11 @@ type ComplexityRoot struct {
 	RotateCertificateAuthorityPayload struct {
 		CertificateAuthorities func(childComplexity int) int
 		Revision               func(childComplexity int) int
+	}
+
+	ScaleAppPayload struct {
+		App      func(childComplexity int) int
+		Revision func(childComplexity int) int
 	}
 
 	ServerInfo struct {
@@ -978,6 +1159,7 @@ type ComplexityRoot struct {
 		RegisterWhenStable   func(childComplexity int) int
 		RegistrationProblems func(childComplexity int) int
 		RemovedAt            func(childComplexity int) int
+		Replica              func(childComplexity int) int
 		RequireReachable     func(childComplexity int) int
 		Restart              func(childComplexity int) int
 		Restarts             func(childComplexity int) int
@@ -1012,6 +1194,8 @@ type ComplexityRoot struct {
 		Record     func(childComplexity int) int
 		Restart    func(childComplexity int) int
 		SHA256     func(childComplexity int) int
+		SharedPort func(childComplexity int) int
+		Standby    func(childComplexity int) int
 		StopSignal func(childComplexity int) int
 		User       func(childComplexity int) int
 	}
@@ -1043,6 +1227,11 @@ type ComplexityRoot struct {
 		Node   func(childComplexity int) int
 	}
 
+	StartAppPayload struct {
+		App      func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	StartInstancePayload struct {
 		Instance func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -1058,6 +1247,11 @@ type ComplexityRoot struct {
 		Status func(childComplexity int) int
 	}
 
+	StopAppPayload struct {
+		App      func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	StopInstancePayload struct {
 		Instance func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -1070,6 +1264,7 @@ type ComplexityRoot struct {
 
 	Subscription struct {
 		AgentRequests       func(childComplexity int, uid string, incarnation int64) int
+		AppChanges          func(childComplexity int, since *muster.Cursor, initial *bool, filter *muster.AppFilter) int
 		HealthChanges       func(childComplexity int, since *muster.Cursor, initial *bool, filter *muster.HealthFilter) int
 		InstanceChanges     func(childComplexity int, since *muster.Cursor, initial *bool, filter *muster.InstanceFilter) int
 		InstanceLogs        func(childComplexity int, id string, after *string, tail *int, follow *bool) int
@@ -1144,6 +1339,10 @@ type AccessKeyResolver interface {
 
 	LastUsedAt(ctx context.Context, obj *muster.AccessKey) (*time.Time, error)
 }
+type AppResolver interface {
+	Releases(ctx context.Context, obj *muster.App) ([]*muster.Release, error)
+	Services(ctx context.Context, obj *muster.App) ([]*muster.Service, error)
+}
 type ImageResolver interface {
 	SharedSize(ctx context.Context, obj *muster.Image) (int64, error)
 }
@@ -1188,6 +1387,15 @@ type MutationResolver interface {
 	StopService(ctx context.Context, input StopServiceInput) (*StopServicePayload, error)
 	RestartService(ctx context.Context, input RestartServiceInput) (*RestartServicePayload, error)
 	RemoveService(ctx context.Context, input RemoveServiceInput) (*RemoveServicePayload, error)
+	DeployApp(ctx context.Context, input muster.DeployAppInput) (*DeployAppPayload, error)
+	ScaleApp(ctx context.Context, input muster.ScaleAppInput) (*ScaleAppPayload, error)
+	RollbackApp(ctx context.Context, input muster.RollbackAppInput) (*RollbackAppPayload, error)
+	RestartApp(ctx context.Context, input muster.RestartAppInput) (*RestartAppPayload, error)
+	StopApp(ctx context.Context, input StopAppInput) (*StopAppPayload, error)
+	StartApp(ctx context.Context, input StartAppInput) (*StartAppPayload, error)
+	RemoveApp(ctx context.Context, input RemoveAppInput) (*RemoveAppPayload, error)
+	PauseRollout(ctx context.Context, input PauseRolloutInput) (*PauseRolloutPayload, error)
+	ResumeRollout(ctx context.Context, input ResumeRolloutInput) (*ResumeRolloutPayload, error)
 	Register(ctx context.Context, input muster.RegisterInput) (*RegisterPayload, error)
 	Deregister(ctx context.Context, input muster.DeregisterInput) (*DeregisterPayload, error)
 	VerifyFeed(ctx context.Context, input VerifyFeedInput) (*VerifyFeedPayload, error)
@@ -1233,6 +1441,9 @@ type QueryResolver interface {
 	Images(ctx context.Context, first *int, after *string) (*muster.ImageConnection, error)
 	Service(ctx context.Context, id string) (*muster.Service, error)
 	Services(ctx context.Context, filter *muster.ServiceFilter, first *int, after *string) (*muster.ServiceConnection, error)
+	App(ctx context.Context, id string) (*muster.App, error)
+	Apps(ctx context.Context, filter *muster.AppFilter, first *int, after *string) (*muster.AppConnection, error)
+	PlanApp(ctx context.Context, input muster.DeployAppInput) (*muster.AppPlan, error)
 	Registrations(ctx context.Context, cluster *string, protocol *string, service *string, address *string, preferred *bool) (*muster.Registrations, error)
 	Volumes(ctx context.Context, nodeID *string, first *int, after *string) (*muster.VolumeConnection, error)
 	Changes(ctx context.Context, since *muster.Cursor, objectID *string, first *int) (*muster.ChangeConnection, error)
@@ -1272,6 +1483,7 @@ type SubscriptionResolver interface {
 	NodeChanges(ctx context.Context, since *muster.Cursor, initial *bool, filter *muster.NodeFilter) (<-chan *muster.Event, error)
 	InstanceChanges(ctx context.Context, since *muster.Cursor, initial *bool, filter *muster.InstanceFilter) (<-chan *muster.Event, error)
 	ServiceChanges(ctx context.Context, since *muster.Cursor, initial *bool, filter *muster.ServiceFilter) (<-chan *muster.Event, error)
+	AppChanges(ctx context.Context, since *muster.Cursor, initial *bool, filter *muster.AppFilter) (<-chan *muster.Event, error)
 	RegistrationChanges(ctx context.Context, since *muster.Cursor, initial *bool, filter *muster.RegistrationFilter) (<-chan *muster.Event, error)
 	InstanceLogs(ctx context.Context, id string, after *string, tail *int, follow *bool) (<-chan *muster.LogPiece, error)
 	ServiceLogs(ctx context.Context, id string, after *string, tail *int, follow *bool) (<-chan *muster.LogPiece, error)
@@ -1462,6 +1674,257 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.AnswerAgentRequestPayload.Wanted(childComplexity), true
+
+	case "App.createdAt":
+		if e.ComplexityRoot.App.CreatedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.CreatedAt(childComplexity), true
+	case "App.currentRelease":
+		if e.ComplexityRoot.App.CurrentRelease == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.CurrentRelease(childComplexity), true
+	case "App.desired":
+		if e.ComplexityRoot.App.Desired == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Desired(childComplexity), true
+	case "App.id":
+		if e.ComplexityRoot.App.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.ID(childComplexity), true
+	case "App.latestRelease":
+		if e.ComplexityRoot.App.LatestRelease == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.LatestRelease(childComplexity), true
+	case "App.name":
+		if e.ComplexityRoot.App.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Name(childComplexity), true
+	case "App.paused":
+		if e.ComplexityRoot.App.Paused == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Paused(childComplexity), true
+	case "App.previousRelease":
+		if e.ComplexityRoot.App.PreviousRelease == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.PreviousRelease(childComplexity), true
+	case "App.project":
+		if e.ComplexityRoot.App.Project == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Project(childComplexity), true
+	case "App.readyReplicas":
+		if e.ComplexityRoot.App.ReadyReplicas == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.ReadyReplicas(childComplexity), true
+	case "App.releases":
+		if e.ComplexityRoot.App.Releases == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Releases(childComplexity), true
+	case "App.replicas":
+		if e.ComplexityRoot.App.Replicas == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Replicas(childComplexity), true
+	case "App.revision":
+		if e.ComplexityRoot.App.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Revision(childComplexity), true
+	case "App.rollout":
+		if e.ComplexityRoot.App.Rollout == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Rollout(childComplexity), true
+	case "App.services":
+		if e.ComplexityRoot.App.Services == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Services(childComplexity), true
+	case "App.status":
+		if e.ComplexityRoot.App.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Status(childComplexity), true
+	case "App.statusReason":
+		if e.ComplexityRoot.App.StatusReason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.StatusReason(childComplexity), true
+	case "App.targetRelease":
+		if e.ComplexityRoot.App.TargetRelease == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.TargetRelease(childComplexity), true
+	case "App.updatedReplicas":
+		if e.ComplexityRoot.App.UpdatedReplicas == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.UpdatedReplicas(childComplexity), true
+
+	case "AppChange.actor":
+		if e.ComplexityRoot.AppChange.Actor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.Actor(childComplexity), true
+	case "AppChange.actorAddr":
+		if e.ComplexityRoot.AppChange.ActorAddr == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.ActorAddr(childComplexity), true
+	case "AppChange.actorKey":
+		if e.ComplexityRoot.AppChange.ActorKey == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.ActorKey(childComplexity), true
+	case "AppChange.app":
+		if e.ComplexityRoot.AppChange.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.App(childComplexity), true
+	case "AppChange.at":
+		if e.ComplexityRoot.AppChange.At == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.At(childComplexity), true
+	case "AppChange.cursor":
+		if e.ComplexityRoot.AppChange.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.Cursor(childComplexity), true
+	case "AppChange.left":
+		if e.ComplexityRoot.AppChange.Left == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.Left(childComplexity), true
+	case "AppChange.kind":
+		if e.ComplexityRoot.AppChange.ObjectKind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.ObjectKind(childComplexity), true
+	case "AppChange.previousStatus":
+		if e.ComplexityRoot.AppChange.PreviousStatus == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.PreviousStatus(childComplexity), true
+	case "AppChange.reason":
+		if e.ComplexityRoot.AppChange.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.Reason(childComplexity), true
+	case "AppChange.revision":
+		if e.ComplexityRoot.AppChange.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.Revision(childComplexity), true
+	case "AppChange.status":
+		if e.ComplexityRoot.AppChange.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.Status(childComplexity), true
+	case "AppChange.type":
+		if e.ComplexityRoot.AppChange.Type == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppChange.Type(childComplexity), true
+
+	case "AppConnection.edges":
+		if e.ComplexityRoot.AppConnection.Edges == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppConnection.Edges(childComplexity), true
+	case "AppConnection.pageInfo":
+		if e.ComplexityRoot.AppConnection.PageInfo == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppConnection.PageInfo(childComplexity), true
+	case "AppConnection.totalCount":
+		if e.ComplexityRoot.AppConnection.TotalCount == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppConnection.TotalCount(childComplexity), true
+
+	case "AppEdge.cursor":
+		if e.ComplexityRoot.AppEdge.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppEdge.Cursor(childComplexity), true
+	case "AppEdge.node":
+		if e.ComplexityRoot.AppEdge.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppEdge.Node(childComplexity), true
+
+	case "AppPlan.changes":
+		if e.ComplexityRoot.AppPlan.Changes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppPlan.Changes(childComplexity), true
+	case "AppPlan.creates":
+		if e.ComplexityRoot.AppPlan.Creates == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppPlan.Creates(childComplexity), true
+	case "AppPlan.placements":
+		if e.ComplexityRoot.AppPlan.Placements == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppPlan.Placements(childComplexity), true
+	case "AppPlan.release":
+		if e.ComplexityRoot.AppPlan.Release == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppPlan.Release(childComplexity), true
 
 	case "Assignment.addr":
 		if e.ComplexityRoot.Assignment.Addr == nil {
@@ -1814,6 +2277,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Change.ActorKey(childComplexity), true
+	case "Change.app":
+		if e.ComplexityRoot.Change.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Change.App(childComplexity), true
 	case "Change.at":
 		if e.ComplexityRoot.Change.At == nil {
 			break
@@ -1886,6 +2355,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Change.Reason(childComplexity), true
+	case "Change.release":
+		if e.ComplexityRoot.Change.Release == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Change.Release(childComplexity), true
 	case "Change.revision":
 		if e.ComplexityRoot.Change.Revision == nil {
 			break
@@ -2271,6 +2746,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.DegradedReason.Objects(childComplexity), true
 
+	case "DeployAppPayload.app":
+		if e.ComplexityRoot.DeployAppPayload.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DeployAppPayload.App(childComplexity), true
+	case "DeployAppPayload.changes":
+		if e.ComplexityRoot.DeployAppPayload.Changes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DeployAppPayload.Changes(childComplexity), true
+	case "DeployAppPayload.release":
+		if e.ComplexityRoot.DeployAppPayload.Release == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DeployAppPayload.Release(childComplexity), true
+	case "DeployAppPayload.revision":
+		if e.ComplexityRoot.DeployAppPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DeployAppPayload.Revision(childComplexity), true
+
 	case "DeployServicePayload.revision":
 		if e.ComplexityRoot.DeployServicePayload.Revision == nil {
 			break
@@ -2446,6 +2946,25 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.FeedFinding.Subject(childComplexity), true
 
+	case "FieldChange.field":
+		if e.ComplexityRoot.FieldChange.Field == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FieldChange.Field(childComplexity), true
+	case "FieldChange.from":
+		if e.ComplexityRoot.FieldChange.From == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FieldChange.From(childComplexity), true
+	case "FieldChange.to":
+		if e.ComplexityRoot.FieldChange.To == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FieldChange.To(childComplexity), true
+
 	case "ForgetNodePayload.node":
 		if e.ComplexityRoot.ForgetNodePayload.Node == nil {
 			break
@@ -2477,6 +2996,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.HealthChange.ActorKey(childComplexity), true
+	case "HealthChange.app":
+		if e.ComplexityRoot.HealthChange.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.HealthChange.App(childComplexity), true
 	case "HealthChange.at":
 		if e.ComplexityRoot.HealthChange.At == nil {
 			break
@@ -3496,6 +4021,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.CreateSignIn(childComplexity, args["input"].(CreateSignInInput)), true
+	case "Mutation.deployApp":
+		if e.ComplexityRoot.Mutation.DeployApp == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_deployApp_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.DeployApp(childComplexity, args["input"].(muster.DeployAppInput)), true
 	case "Mutation.deployService":
 		if e.ComplexityRoot.Mutation.DeployService == nil {
 			break
@@ -3617,6 +4153,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.LogoutRegistry(childComplexity, args["input"].(LogoutRegistryInput)), true
+	case "Mutation.pauseRollout":
+		if e.ComplexityRoot.Mutation.PauseRollout == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_pauseRollout_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.PauseRollout(childComplexity, args["input"].(PauseRolloutInput)), true
 	case "Mutation.pullImage":
 		if e.ComplexityRoot.Mutation.PullImage == nil {
 			break
@@ -3672,6 +4219,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.ReleaseBrake(childComplexity, args["input"].(ReleaseBrakeInput)), true
+	case "Mutation.removeApp":
+		if e.ComplexityRoot.Mutation.RemoveApp == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_removeApp_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RemoveApp(childComplexity, args["input"].(RemoveAppInput)), true
 	case "Mutation.removeImage":
 		if e.ComplexityRoot.Mutation.RemoveImage == nil {
 			break
@@ -3749,6 +4307,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.ReportInstances(childComplexity, args["input"].(muster.ReportInstancesInput)), true
+	case "Mutation.restartApp":
+		if e.ComplexityRoot.Mutation.RestartApp == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_restartApp_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RestartApp(childComplexity, args["input"].(muster.RestartAppInput)), true
 	case "Mutation.restartInstance":
 		if e.ComplexityRoot.Mutation.RestartInstance == nil {
 			break
@@ -3771,6 +4340,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RestartService(childComplexity, args["input"].(RestartServiceInput)), true
+	case "Mutation.resumeRollout":
+		if e.ComplexityRoot.Mutation.ResumeRollout == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_resumeRollout_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.ResumeRollout(childComplexity, args["input"].(ResumeRolloutInput)), true
 	case "Mutation.revokeAccessKey":
 		if e.ComplexityRoot.Mutation.RevokeAccessKey == nil {
 			break
@@ -3793,6 +4373,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RevokeJoinToken(childComplexity, args["input"].(RevokeJoinTokenInput)), true
+	case "Mutation.rollbackApp":
+		if e.ComplexityRoot.Mutation.RollbackApp == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_rollbackApp_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RollbackApp(childComplexity, args["input"].(muster.RollbackAppInput)), true
 	case "Mutation.rotateAccessKey":
 		if e.ComplexityRoot.Mutation.RotateAccessKey == nil {
 			break
@@ -3815,6 +4406,28 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RotateCertificateAuthority(childComplexity, args["input"].(RotateCertificateAuthorityInput)), true
+	case "Mutation.scaleApp":
+		if e.ComplexityRoot.Mutation.ScaleApp == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_scaleApp_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.ScaleApp(childComplexity, args["input"].(muster.ScaleAppInput)), true
+	case "Mutation.startApp":
+		if e.ComplexityRoot.Mutation.StartApp == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_startApp_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.StartApp(childComplexity, args["input"].(StartAppInput)), true
 	case "Mutation.startInstance":
 		if e.ComplexityRoot.Mutation.StartInstance == nil {
 			break
@@ -3837,6 +4450,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.StartService(childComplexity, args["input"].(StartServiceInput)), true
+	case "Mutation.stopApp":
+		if e.ComplexityRoot.Mutation.StopApp == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_stopApp_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.StopApp(childComplexity, args["input"].(StopAppInput)), true
 	case "Mutation.stopInstance":
 		if e.ComplexityRoot.Mutation.StopInstance == nil {
 			break
@@ -4318,6 +4942,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.PageInfo.StartCursor(childComplexity), true
 
+	case "PauseRolloutPayload.app":
+		if e.ComplexityRoot.PauseRolloutPayload.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PauseRolloutPayload.App(childComplexity), true
+	case "PauseRolloutPayload.revision":
+		if e.ComplexityRoot.PauseRolloutPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PauseRolloutPayload.Revision(childComplexity), true
+
 	case "Peer.addr":
 		if e.ComplexityRoot.Peer.Addr == nil {
 			break
@@ -4399,6 +5036,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.Peers.Tag(childComplexity), true
 
+	case "Placement.action":
+		if e.ComplexityRoot.Placement.Action == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Placement.Action(childComplexity), true
+	case "Placement.node":
+		if e.ComplexityRoot.Placement.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Placement.Node(childComplexity), true
+	case "Placement.reason":
+		if e.ComplexityRoot.Placement.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Placement.Reason(childComplexity), true
+	case "Placement.replica":
+		if e.ComplexityRoot.Placement.Replica == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Placement.Replica(childComplexity), true
+
 	case "Published.address":
 		if e.ComplexityRoot.Published.Address == nil {
 			break
@@ -4442,6 +5104,28 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.AccessKeys(childComplexity, args["first"].(*int), args["after"].(*string)), true
+	case "Query.app":
+		if e.ComplexityRoot.Query.App == nil {
+			break
+		}
+
+		args, err := ec.field_Query_app_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.App(childComplexity, args["id"].(string)), true
+	case "Query.apps":
+		if e.ComplexityRoot.Query.Apps == nil {
+			break
+		}
+
+		args, err := ec.field_Query_apps_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.Apps(childComplexity, args["filter"].(*muster.AppFilter), args["first"].(*int), args["after"].(*string)), true
 	case "Query.assignments":
 		if e.ComplexityRoot.Query.Assignments == nil {
 			break
@@ -4599,6 +5283,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Peers(childComplexity, args["uid"].(string), args["incarnation"].(int64)), true
+	case "Query.planApp":
+		if e.ComplexityRoot.Query.PlanApp == nil {
+			break
+		}
+
+		args, err := ec.field_Query_planApp_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.PlanApp(childComplexity, args["input"].(muster.DeployAppInput)), true
 	case "Query.registrations":
 		if e.ComplexityRoot.Query.Registrations == nil {
 			break
@@ -5024,6 +5719,85 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RegistryLogin.Username(childComplexity), true
 
+	case "Release.actor":
+		if e.ComplexityRoot.Release.Actor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.Actor(childComplexity), true
+	case "Release.appId":
+		if e.ComplexityRoot.Release.AppID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.AppID(childComplexity), true
+	case "Release.beforeDeploy":
+		if e.ComplexityRoot.Release.BeforeDeploy == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.BeforeDeploy(childComplexity), true
+	case "Release.createdAt":
+		if e.ComplexityRoot.Release.CreatedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.CreatedAt(childComplexity), true
+	case "Release.envNames":
+		if e.ComplexityRoot.Release.EnvNames == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.EnvNames(childComplexity), true
+	case "Release.id":
+		if e.ComplexityRoot.Release.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.ID(childComplexity), true
+	case "Release.imageDigest":
+		if e.ComplexityRoot.Release.ImageDigest == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.ImageDigest(childComplexity), true
+	case "Release.number":
+		if e.ComplexityRoot.Release.Number == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.Number(childComplexity), true
+	case "Release.output":
+		if e.ComplexityRoot.Release.Output == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.Output(childComplexity), true
+	case "Release.restartOf":
+		if e.ComplexityRoot.Release.RestartOf == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.RestartOf(childComplexity), true
+	case "Release.spec":
+		if e.ComplexityRoot.Release.Spec == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.Spec(childComplexity), true
+	case "Release.status":
+		if e.ComplexityRoot.Release.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.Status(childComplexity), true
+	case "Release.statusReason":
+		if e.ComplexityRoot.Release.StatusReason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.StatusReason(childComplexity), true
+
 	case "ReleaseBrakePayload.brake":
 		if e.ComplexityRoot.ReleaseBrakePayload.Brake == nil {
 			break
@@ -5036,6 +5810,158 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ReleaseBrakePayload.Revision(childComplexity), true
+
+	case "ReleaseSpec.cpuLimit":
+		if e.ComplexityRoot.ReleaseSpec.CPULimit == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.CPULimit(childComplexity), true
+	case "ReleaseSpec.capabilities":
+		if e.ComplexityRoot.ReleaseSpec.Capabilities == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Capabilities(childComplexity), true
+	case "ReleaseSpec.checks":
+		if e.ComplexityRoot.ReleaseSpec.Checks == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Checks(childComplexity), true
+	case "ReleaseSpec.command":
+		if e.ComplexityRoot.ReleaseSpec.Command == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Command(childComplexity), true
+	case "ReleaseSpec.deployUrl":
+		if e.ComplexityRoot.ReleaseSpec.DeployURL == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.DeployURL(childComplexity), true
+	case "ReleaseSpec.dir":
+		if e.ComplexityRoot.ReleaseSpec.Dir == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Dir(childComplexity), true
+	case "ReleaseSpec.diskLimitMb":
+		if e.ComplexityRoot.ReleaseSpec.DiskLimitMB == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.DiskLimitMB(childComplexity), true
+	case "ReleaseSpec.drainFor":
+		if e.ComplexityRoot.ReleaseSpec.DrainFor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.DrainFor(childComplexity), true
+	case "ReleaseSpec.image":
+		if e.ComplexityRoot.ReleaseSpec.Image == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Image(childComplexity), true
+	case "ReleaseSpec.labels":
+		if e.ComplexityRoot.ReleaseSpec.Labels == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Labels(childComplexity), true
+	case "ReleaseSpec.memLimitMb":
+		if e.ComplexityRoot.ReleaseSpec.MemLimitMB == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.MemLimitMB(childComplexity), true
+	case "ReleaseSpec.nodeId":
+		if e.ComplexityRoot.ReleaseSpec.NodeID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.NodeID(childComplexity), true
+	case "ReleaseSpec.nodeSelector":
+		if e.ComplexityRoot.ReleaseSpec.NodeSelector == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.NodeSelector(childComplexity), true
+	case "ReleaseSpec.port":
+		if e.ComplexityRoot.ReleaseSpec.Port == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Port(childComplexity), true
+	case "ReleaseSpec.publish":
+		if e.ComplexityRoot.ReleaseSpec.Publish == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Publish(childComplexity), true
+	case "ReleaseSpec.registerWhenStable":
+		if e.ComplexityRoot.ReleaseSpec.RegisterWhenStable == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.RegisterWhenStable(childComplexity), true
+	case "ReleaseSpec.requireReachable":
+		if e.ComplexityRoot.ReleaseSpec.RequireReachable == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.RequireReachable(childComplexity), true
+	case "ReleaseSpec.restart":
+		if e.ComplexityRoot.ReleaseSpec.Restart == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Restart(childComplexity), true
+	case "ReleaseSpec.sha256":
+		if e.ComplexityRoot.ReleaseSpec.SHA256 == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.SHA256(childComplexity), true
+	case "ReleaseSpec.stableFor":
+		if e.ComplexityRoot.ReleaseSpec.StableFor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.StableFor(childComplexity), true
+	case "ReleaseSpec.stopSignal":
+		if e.ComplexityRoot.ReleaseSpec.StopSignal == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.StopSignal(childComplexity), true
+	case "ReleaseSpec.user":
+		if e.ComplexityRoot.ReleaseSpec.User == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.User(childComplexity), true
+	case "ReleaseSpec.volumes":
+		if e.ComplexityRoot.ReleaseSpec.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Volumes(childComplexity), true
+
+	case "RemoveAppPayload.app":
+		if e.ComplexityRoot.RemoveAppPayload.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveAppPayload.App(childComplexity), true
+	case "RemoveAppPayload.revision":
+		if e.ComplexityRoot.RemoveAppPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveAppPayload.Revision(childComplexity), true
 
 	case "RemoveImagePayload.image":
 		if e.ComplexityRoot.RemoveImagePayload.Image == nil {
@@ -5108,6 +6034,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RenewCertificatePayload.Certificate(childComplexity), true
 
+	case "Replica.appId":
+		if e.ComplexityRoot.Replica.AppID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Replica.AppID(childComplexity), true
+	case "Replica.number":
+		if e.ComplexityRoot.Replica.Number == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Replica.Number(childComplexity), true
+	case "Replica.release":
+		if e.ComplexityRoot.Replica.Release == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Replica.Release(childComplexity), true
+	case "Replica.serving":
+		if e.ComplexityRoot.Replica.Serving == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Replica.Serving(childComplexity), true
+
 	case "ReportCheckPayload.service":
 		if e.ComplexityRoot.ReportCheckPayload.Service == nil {
 			break
@@ -5127,6 +6078,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ReportInstancesPayload.Revision(childComplexity), true
+
+	case "RestartAppPayload.app":
+		if e.ComplexityRoot.RestartAppPayload.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RestartAppPayload.App(childComplexity), true
+	case "RestartAppPayload.changes":
+		if e.ComplexityRoot.RestartAppPayload.Changes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RestartAppPayload.Changes(childComplexity), true
+	case "RestartAppPayload.release":
+		if e.ComplexityRoot.RestartAppPayload.Release == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RestartAppPayload.Release(childComplexity), true
+	case "RestartAppPayload.revision":
+		if e.ComplexityRoot.RestartAppPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RestartAppPayload.Revision(childComplexity), true
 
 	case "RestartInstancePayload.instance":
 		if e.ComplexityRoot.RestartInstancePayload.Instance == nil {
@@ -5191,6 +6167,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RestartServicePayload.Service(childComplexity), true
 
+	case "ResumeRolloutPayload.app":
+		if e.ComplexityRoot.ResumeRolloutPayload.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ResumeRolloutPayload.App(childComplexity), true
+	case "ResumeRolloutPayload.revision":
+		if e.ComplexityRoot.ResumeRolloutPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ResumeRolloutPayload.Revision(childComplexity), true
+
 	case "RevokeAccessKeyPayload.accessKey":
 		if e.ComplexityRoot.RevokeAccessKeyPayload.AccessKey == nil {
 			break
@@ -5216,6 +6205,50 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.RevokeJoinTokenPayload.Revision(childComplexity), true
+
+	case "RollbackAppPayload.app":
+		if e.ComplexityRoot.RollbackAppPayload.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RollbackAppPayload.App(childComplexity), true
+	case "RollbackAppPayload.changes":
+		if e.ComplexityRoot.RollbackAppPayload.Changes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RollbackAppPayload.Changes(childComplexity), true
+	case "RollbackAppPayload.release":
+		if e.ComplexityRoot.RollbackAppPayload.Release == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RollbackAppPayload.Release(childComplexity), true
+	case "RollbackAppPayload.revision":
+		if e.ComplexityRoot.RollbackAppPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RollbackAppPayload.Revision(childComplexity), true
+
+	case "Rollout.deadline":
+		if e.ComplexityRoot.Rollout.Deadline == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Rollout.Deadline(childComplexity), true
+	case "Rollout.surge":
+		if e.ComplexityRoot.Rollout.Surge == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Rollout.Surge(childComplexity), true
+	case "Rollout.unavailable":
+		if e.ComplexityRoot.Rollout.Unavailable == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Rollout.Unavailable(childComplexity), true
 
 	case "RotateAccessKeyPayload.accessKey":
 		if e.ComplexityRoot.RotateAccessKeyPayload.AccessKey == nil {
@@ -5248,6 +6281,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.RotateCertificateAuthorityPayload.Revision(childComplexity), true
+
+	case "ScaleAppPayload.app":
+		if e.ComplexityRoot.ScaleAppPayload.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ScaleAppPayload.App(childComplexity), true
+	case "ScaleAppPayload.revision":
+		if e.ComplexityRoot.ScaleAppPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ScaleAppPayload.Revision(childComplexity), true
 
 	case "ServerInfo.clusterShortId":
 		if e.ComplexityRoot.ServerInfo.ClusterShortID == nil {
@@ -5501,6 +6547,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Service.RemovedAt(childComplexity), true
+	case "Service.replica":
+		if e.ComplexityRoot.Service.Replica == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Service.Replica(childComplexity), true
 	case "Service.requireReachable":
 		if e.ComplexityRoot.Service.RequireReachable == nil {
 			break
@@ -5688,6 +6740,18 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ServiceAssignment.SHA256(childComplexity), true
+	case "ServiceAssignment.sharedPort":
+		if e.ComplexityRoot.ServiceAssignment.SharedPort == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ServiceAssignment.SharedPort(childComplexity), true
+	case "ServiceAssignment.standby":
+		if e.ComplexityRoot.ServiceAssignment.Standby == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ServiceAssignment.Standby(childComplexity), true
 	case "ServiceAssignment.stopSignal":
 		if e.ComplexityRoot.ServiceAssignment.StopSignal == nil {
 			break
@@ -5812,6 +6876,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.ServiceEdge.Node(childComplexity), true
 
+	case "StartAppPayload.app":
+		if e.ComplexityRoot.StartAppPayload.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.StartAppPayload.App(childComplexity), true
+	case "StartAppPayload.revision":
+		if e.ComplexityRoot.StartAppPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.StartAppPayload.Revision(childComplexity), true
+
 	case "StartInstancePayload.instance":
 		if e.ComplexityRoot.StartInstancePayload.Instance == nil {
 			break
@@ -5851,6 +6928,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.StatusCount.Status(childComplexity), true
 
+	case "StopAppPayload.app":
+		if e.ComplexityRoot.StopAppPayload.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.StopAppPayload.App(childComplexity), true
+	case "StopAppPayload.revision":
+		if e.ComplexityRoot.StopAppPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.StopAppPayload.Revision(childComplexity), true
+
 	case "StopInstancePayload.instance":
 		if e.ComplexityRoot.StopInstancePayload.Instance == nil {
 			break
@@ -5888,6 +6978,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Subscription.AgentRequests(childComplexity, args["uid"].(string), args["incarnation"].(int64)), true
+	case "Subscription.appChanges":
+		if e.ComplexityRoot.Subscription.AppChanges == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_appChanges_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.AppChanges(childComplexity, args["since"].(*muster.Cursor), args["initial"].(*bool), args["filter"].(*muster.AppFilter)), true
 	case "Subscription.healthChanges":
 		if e.ComplexityRoot.Subscription.HealthChanges == nil {
 			break
@@ -6154,6 +7255,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 		return graphql.NewInputUnmarshalerIndex(
 			graphql.NewInputUnmarshaler("AdoptInstanceInput", ec.unmarshalInputAdoptInstanceInput),
 			graphql.NewInputUnmarshaler("AnswerAgentRequestInput", ec.unmarshalInputAnswerAgentRequestInput),
+			graphql.NewInputUnmarshaler("AppFilter", ec.unmarshalInputAppFilter),
 			graphql.NewInputUnmarshaler("AuditFilter", ec.unmarshalInputAuditFilter),
 			graphql.NewInputUnmarshaler("CheckInput", ec.unmarshalInputCheckInput),
 			graphql.NewInputUnmarshaler("CheckResultInput", ec.unmarshalInputCheckResultInput),
@@ -6161,6 +7263,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("CreateAccessKeyInput", ec.unmarshalInputCreateAccessKeyInput),
 			graphql.NewInputUnmarshaler("CreateJoinTokenInput", ec.unmarshalInputCreateJoinTokenInput),
 			graphql.NewInputUnmarshaler("CreateSignInInput", ec.unmarshalInputCreateSignInInput),
+			graphql.NewInputUnmarshaler("DeployAppInput", ec.unmarshalInputDeployAppInput),
 			graphql.NewInputUnmarshaler("DeployServiceInput", ec.unmarshalInputDeployServiceInput),
 			graphql.NewInputUnmarshaler("DeregisterInput", ec.unmarshalInputDeregisterInput),
 			graphql.NewInputUnmarshaler("DrainNodeInput", ec.unmarshalInputDrainNodeInput),
@@ -6179,6 +7282,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("MachineUsageInput", ec.unmarshalInputMachineUsageInput),
 			graphql.NewInputUnmarshaler("NodeConditionInput", ec.unmarshalInputNodeConditionInput),
 			graphql.NewInputUnmarshaler("NodeFilter", ec.unmarshalInputNodeFilter),
+			graphql.NewInputUnmarshaler("PauseRolloutInput", ec.unmarshalInputPauseRolloutInput),
 			graphql.NewInputUnmarshaler("PublishInput", ec.unmarshalInputPublishInput),
 			graphql.NewInputUnmarshaler("PullImageInput", ec.unmarshalInputPullImageInput),
 			graphql.NewInputUnmarshaler("RegisterInput", ec.unmarshalInputRegisterInput),
@@ -6187,6 +7291,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("RegistrationFilter", ec.unmarshalInputRegistrationFilter),
 			graphql.NewInputUnmarshaler("RegistrationSpecInput", ec.unmarshalInputRegistrationSpecInput),
 			graphql.NewInputUnmarshaler("ReleaseBrakeInput", ec.unmarshalInputReleaseBrakeInput),
+			graphql.NewInputUnmarshaler("RemoveAppInput", ec.unmarshalInputRemoveAppInput),
 			graphql.NewInputUnmarshaler("RemoveImageInput", ec.unmarshalInputRemoveImageInput),
 			graphql.NewInputUnmarshaler("RemoveNodeInput", ec.unmarshalInputRemoveNodeInput),
 			graphql.NewInputUnmarshaler("RemoveServiceInput", ec.unmarshalInputRemoveServiceInput),
@@ -6194,17 +7299,23 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("RenewCertificateInput", ec.unmarshalInputRenewCertificateInput),
 			graphql.NewInputUnmarshaler("ReportCheckInput", ec.unmarshalInputReportCheckInput),
 			graphql.NewInputUnmarshaler("ReportInstancesInput", ec.unmarshalInputReportInstancesInput),
+			graphql.NewInputUnmarshaler("RestartAppInput", ec.unmarshalInputRestartAppInput),
 			graphql.NewInputUnmarshaler("RestartInstanceInput", ec.unmarshalInputRestartInstanceInput),
 			graphql.NewInputUnmarshaler("RestartPolicyInput", ec.unmarshalInputRestartPolicyInput),
 			graphql.NewInputUnmarshaler("RestartServiceInput", ec.unmarshalInputRestartServiceInput),
+			graphql.NewInputUnmarshaler("ResumeRolloutInput", ec.unmarshalInputResumeRolloutInput),
 			graphql.NewInputUnmarshaler("RevokeAccessKeyInput", ec.unmarshalInputRevokeAccessKeyInput),
 			graphql.NewInputUnmarshaler("RevokeJoinTokenInput", ec.unmarshalInputRevokeJoinTokenInput),
+			graphql.NewInputUnmarshaler("RollbackAppInput", ec.unmarshalInputRollbackAppInput),
 			graphql.NewInputUnmarshaler("RotateAccessKeyInput", ec.unmarshalInputRotateAccessKeyInput),
 			graphql.NewInputUnmarshaler("RotateCertificateAuthorityInput", ec.unmarshalInputRotateCertificateAuthorityInput),
+			graphql.NewInputUnmarshaler("ScaleAppInput", ec.unmarshalInputScaleAppInput),
 			graphql.NewInputUnmarshaler("ServiceFilter", ec.unmarshalInputServiceFilter),
 			graphql.NewInputUnmarshaler("ServiceReportInput", ec.unmarshalInputServiceReportInput),
+			graphql.NewInputUnmarshaler("StartAppInput", ec.unmarshalInputStartAppInput),
 			graphql.NewInputUnmarshaler("StartInstanceInput", ec.unmarshalInputStartInstanceInput),
 			graphql.NewInputUnmarshaler("StartServiceInput", ec.unmarshalInputStartServiceInput),
+			graphql.NewInputUnmarshaler("StopAppInput", ec.unmarshalInputStopAppInput),
 			graphql.NewInputUnmarshaler("StopInstanceInput", ec.unmarshalInputStopInstanceInput),
 			graphql.NewInputUnmarshaler("StopServiceInput", ec.unmarshalInputStopServiceInput),
 			graphql.NewInputUnmarshaler("TerminateInstanceInput", ec.unmarshalInputTerminateInstanceInput),
@@ -6309,7 +7420,8 @@ var sources = []*ast.Source{
 GraphQL API of muster, the registry of a small cloud.
 
 A node is a machine with an agent, an instance is a systemd-nspawn container on a node, a service is an application in
-an instance. Each change of them has a revision in the change log, which subscriptions follow.
+an instance, and an app is a number of equal services that are updated without an outage. Each change of them has a
+revision in the change log, which subscriptions follow.
 
 An argument or input field that takes the id of an instance, a service or an access key also takes its name. An id wins
 over a name. A name that several objects have is refused with CONFLICT, which lists them.
@@ -6497,6 +7609,28 @@ type Query {
     "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
     after: String
   ): ServiceConnection @auth(requires: VIEWER)
+  "Returns an app, or null. A key that is limited to some nodes sees no apps."
+  app(
+    "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+    id: ID!
+  ): App @auth(requires: VIEWER)
+  "Lists apps, oldest first."
+  apps(
+    "Return only apps that match every given field."
+    filter: AppFilter
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): AppConnection @auth(requires: VIEWER)
+  """
+  Returns what ` + "`" + `deployApp` + "`" + ` would change and where the scheduler would place each replica. It changes nothing, except
+  that the server pulls an image that the cluster lacks.
+  """
+  planApp(
+    "The input of ` + "`" + `deployApp` + "`" + `."
+    input: DeployAppInput!
+  ): AppPlan @auth(requires: OPERATOR)
   """
   Looks up entries of the discovery feed from memory, including entries of other clusters. Sorted by IP address, IPv4
   first. If this cluster and another one published the same endpoint, only the entry of this cluster is returned.
@@ -6748,6 +7882,54 @@ type Mutation {
     "The service."
     input: RemoveServiceInput!
   ): RemoveServicePayload @auth(requires: OPERATOR)
+  """
+  Creates an app, or changes the app of that name. If what its replicas run has changed, this creates a release and
+  returns while it is rolled out. A rollout in progress is superseded.
+  """
+  deployApp(
+    "The app and its settings."
+    input: DeployAppInput!
+  ): DeployAppPayload @auth(requires: OPERATOR)
+  "Sets the number of replicas. Those with the highest numbers are removed first."
+  scaleApp(
+    "The app and the number."
+    input: ScaleAppInput!
+  ): ScaleAppPayload @auth(requires: OPERATOR)
+  "Rolls an earlier release out again, without its ` + "`" + `beforeDeploy` + "`" + `."
+  rollbackApp(
+    "The app and the release."
+    input: RollbackAppInput!
+  ): RollbackAppPayload @auth(requires: OPERATOR)
+  "Replaces all replicas, by the rollout of a copy of their release."
+  restartApp(
+    "The app."
+    input: RestartAppInput!
+  ): RestartAppPayload @auth(requires: OPERATOR)
+  "Removes all replicas. The app keeps its settings, releases and volumes."
+  stopApp(
+    "The app."
+    input: StopAppInput!
+  ): StopAppPayload @auth(requires: OPERATOR)
+  "Starts the replicas of a stopped app."
+  startApp(
+    "The app."
+    input: StartAppInput!
+  ): StartAppPayload @auth(requires: OPERATOR)
+  "Removes all replicas, and then the app with its releases. Volumes stay."
+  removeApp(
+    "The app."
+    input: RemoveAppInput!
+  ): RemoveAppPayload @auth(requires: OPERATOR)
+  "Keeps a rollout from replacing further replicas. Replacements that have begun are completed."
+  pauseRollout(
+    "The app."
+    input: PauseRolloutInput!
+  ): PauseRolloutPayload @auth(requires: OPERATOR)
+  "Continues a paused rollout."
+  resumeRollout(
+    "The app."
+    input: ResumeRolloutInput!
+  ): ResumeRolloutPayload @auth(requires: OPERATOR)
   "Adds an entry to the discovery feed by hand, or updates it."
   register(
     "The entry."
@@ -6881,6 +8063,15 @@ type Subscription {
     "Deliver only changes of services that match every given field."
     filter: ServiceFilter
   ): ServiceChange @auth(requires: VIEWER)
+  "Streams every change of apps, including each step of their rollouts."
+  appChanges(
+    "Resume after this cursor: first the changes since then, then new ones."
+    since: Cursor
+    "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
+    initial: Boolean = true
+    "Deliver only changes of apps that match every given field."
+    filter: AppFilter
+  ): AppChange @auth(requires: VIEWER)
   """
   Streams entries that are added to or removed from the discovery feed. A removed entry is delivered with its last
   state and ` + "`" + `left: true` + "`" + `. Refreshes cause no events.
@@ -7360,6 +8551,10 @@ enum ChangeKind {
   REGISTRATION
   "An image of the server. Not in ` + "`" + `healthChanges` + "`" + `."
   IMAGE
+  "An app. In ` + "`" + `healthChanges` + "`" + ` only if ` + "`" + `filter.kinds` + "`" + ` contains it."
+  APP
+  "A release of an app. Not in ` + "`" + `healthChanges` + "`" + `."
+  RELEASE
 }
 
 "The type of an event in a subscription."
@@ -7415,6 +8610,10 @@ type Change {
   condition: Condition
   "The image at this revision; null for other kinds."
   image: Image
+  "The app at this revision; null for other kinds."
+  app: App
+  "The release at this revision; null for other kinds."
+  release: Release
 }
 
 "A page of the change log."
@@ -7483,6 +8682,8 @@ type HealthChange {
   service: Service
   "The cluster condition at this revision; null for other kinds."
   condition: Condition
+  "The app at this revision; null for other kinds."
+  app: App
 }
 
 "An event of ` + "`" + `nodeChanges` + "`" + `."
@@ -7717,6 +8918,8 @@ type Service {
   ): [Change!]!
   "The signal that asks the process to end; empty for SIGTERM."
   stopSignal: String!
+  "Its place in an app; null for a service that was deployed directly."
+  replica: Replica
 }
 
 "The protocol of a published port."
@@ -8211,6 +9414,549 @@ input ReportCheckInput {
 type ReportCheckPayload {
   "The service."
   service: Service
+}
+
+# --- apps --------------------------------------------------------------------
+
+"The observed status of an app."
+enum AppStatus {
+  "Replicas are being started, replaced or removed."
+  DEPLOYING
+  "Exactly the requested replicas are ready."
+  RUNNING
+  "Some replicas are unhealthy or have no room."
+  DEGRADED
+  "Its rollout is paused."
+  PAUSED
+  "No release has ever completed its rollout."
+  FAILED
+  "A stop was requested, and replicas are left."
+  STOPPING
+  "It has no replicas, as requested."
+  STOPPED
+  "Its removal was requested, and replicas are left."
+  REMOVING
+}
+
+"A number of equal replicas. Each is a service in an instance of its own."
+type App {
+  "The id of the app, such as ` + "`" + `app-1` + "`" + `; never reused."
+  id: ID!
+  "The project of the app."
+  project: String!
+  "The name of the app, unique in its project."
+  name: String!
+  "The requested number of replicas."
+  replicas: Int!
+  "The number of replicas that are healthy and get requests."
+  readyReplicas: Int!
+  "The number of ready replicas that run ` + "`" + `targetRelease` + "`" + `."
+  updatedReplicas: Int!
+  "The observed status."
+  status: AppStatus!
+  "What the app waits for, or what has gone wrong; empty if there is nothing to say."
+  statusReason: String!
+  "The requested status."
+  desired: DesiredStatus!
+  "Whether its rollout is paused."
+  paused: Boolean!
+  "The release that all replicas should run; 0 if the only releases have failed."
+  targetRelease: Int!
+  "The last release whose rollout completed; 0 for none. It differs from ` + "`" + `targetRelease` + "`" + ` during a rollout."
+  currentRelease: Int!
+  "The release to which ` + "`" + `rollbackApp` + "`" + ` returns after a rollout has completed; 0 for none."
+  previousRelease: Int!
+  "The highest number of a release."
+  latestRelease: Int!
+  "How replicas are replaced."
+  rollout: Rollout!
+  "The retained releases in their present state, newest first: the last 10, and older ones in use."
+  releases: [Release!]!
+  "The services of its replicas in their present state, in order of their numbers."
+  services: [Service!]!
+  "The time of its first deployment."
+  createdAt: Time!
+  "The revision of its last change."
+  revision: Int64!
+}
+
+"How the replicas of an app are replaced."
+type Rollout {
+  "The number of replicas that may be started before the ones that they replace have ended."
+  surge: Int!
+  "The number of replicas that may be stopped before their replacements are ready."
+  unavailable: Int!
+  "The time without progress after which a release fails."
+  deadline: Duration!
+}
+
+"The place of a service in an app."
+type Replica {
+  "The id of the app."
+  appId: ID!
+  "The release that the service runs."
+  release: Int!
+  """
+  The number in its name, from 1; 0 for the service that runs ` + "`" + `beforeDeploy` + "`" + `. A replacement has the number of the
+  replica that it replaces.
+  """
+  number: Int!
+  "Whether it has been healthy for ` + "`" + `stableFor` + "`" + ` once. Before that, it gets no requests."
+  serving: Boolean!
+}
+
+"The status of a release."
+enum ReleaseStatus {
+  "Replicas are being replaced by it."
+  ROLLING_OUT
+  "Its rollout is the last one that completed."
+  CURRENT
+  "It was CURRENT before."
+  REPLACED
+  "Another rollout began before its own completed."
+  SUPERSEDED
+  "A replica or ` + "`" + `beforeDeploy` + "`" + ` has failed, or the deadline has passed."
+  FAILED
+}
+
+"A numbered version of an app. What its replicas run never changes."
+type Release {
+  "The id of the release, such as ` + "`" + `app-1/3` + "`" + `."
+  id: ID!
+  "The id of its app."
+  appId: ID!
+  "Its number in the app, from 1."
+  number: Int!
+  "The release of which ` + "`" + `restartApp` + "`" + ` made this copy; 0 for a deployment."
+  restartOf: Int!
+  "The status."
+  status: ReleaseStatus!
+  "Why it has failed, or what has replaced it."
+  statusReason: String!
+  """
+  For a FAILED release: the answers of the failed checks and the last log lines of the replica. Values of variables that
+  are longer than three bytes are replaced by their names. Empty in changes from the log on disk.
+  """
+  output: String!
+  "The digest of the image; empty for a local image of the nodes."
+  imageDigest: String!
+  "The service of each replica, with all defaults."
+  spec: ReleaseSpec!
+  "The names of the environment variables. Their values are sent only to nodes."
+  envNames: [String!]!
+  "The command that must succeed before its first replica starts; empty for none."
+  beforeDeploy: [String!]!
+  "The name of the caller that deployed it."
+  actor: String!
+  "The time of its deployment."
+  createdAt: Time!
+}
+
+"What the replicas of a release run. The fields mean the same as in ` + "`" + `DeployServiceInput` + "`" + `."
+type ReleaseSpec {
+  "The name of the image."
+  image: String!
+  "The CPU limit in percent of one core."
+  cpuLimit: Int!
+  "The memory limit in MiB."
+  memLimitMb: Int!
+  "The disk limit in MiB; 0 for none."
+  diskLimitMb: Int!
+  "The requested volumes and host directories."
+  volumes: [VolumeMount!]!
+  "The added Linux capabilities."
+  capabilities: [String!]!
+  "The labels of the instances."
+  labels: Map
+  "The only permitted node; null for any."
+  nodeId: ID
+  "The labels that nodes must have."
+  nodeSelector: Map
+  "The URL of the files; empty for none."
+  deployUrl: String!
+  "The checksum of the files, as requested or as first downloaded."
+  sha256: String!
+  "The command, including the entrypoint of the image."
+  command: [String!]!
+  "The user; empty for an unprivileged one."
+  user: String!
+  "The working directory; empty for the default."
+  dir: String!
+  "The signal that asks the process to end; empty for SIGTERM."
+  stopSignal: String!
+  "The port in the instance; 0 for none."
+  port: Int!
+  "The port of the node; null for none."
+  publish: Published
+  "The health checks."
+  checks: [Check!]!
+  "The restart policy."
+  restart: RestartPolicy!
+  "The entries in the discovery feed."
+  registerWhenStable: [RegistrationSpec!]!
+  "Whether entries are withdrawn while other hosts cannot reach the port."
+  requireReachable: Boolean!
+  "How long a replica must be healthy before it gets requests."
+  stableFor: Duration!
+  "How long a replica continues to run after it was withdrawn."
+  drainFor: Duration!
+}
+
+"Selects apps that match every given field."
+input AppFilter {
+  "Match the app with this id."
+  id: ID
+  "Match this project."
+  project: String
+  "Match this name."
+  name: String
+  "Match any of these statuses."
+  status: [AppStatus!]
+}
+
+"A page of apps."
+type AppConnection {
+  "The results with their cursors."
+  edges: [AppEdge!]!
+  "The position of this page in the list."
+  pageInfo: PageInfo!
+  "The number of results on all pages."
+  totalCount: Int!
+}
+
+"An app with its cursor."
+type AppEdge {
+  "The cursor with which to continue after this app."
+  cursor: String!
+  "The app."
+  node: App!
+}
+
+"An event of ` + "`" + `appChanges` + "`" + `."
+type AppChange {
+  "The type of the event."
+  type: EventType!
+  "The cursor with which to resume after this event; null on PRESENT."
+  cursor: Cursor
+  "The position in the change log."
+  revision: Int64!
+  "The time at which the change was committed. It never decreases from one change to the next."
+  at: Time!
+  "The kind of object that changed; null on SYNCED and PROGRESS."
+  kind: ChangeKind
+  "The reason for the change."
+  reason: String!
+  "The name of the caller or component that made the change."
+  actor: String!
+  "The id of the access key that made the change; empty if there was none."
+  actorKey: ID!
+  "The IP address from which the change was requested; empty if unknown."
+  actorAddr: String!
+  "The status before the change; empty if the object is new."
+  previousStatus: String!
+  "The status after the change."
+  status: String!
+  "Whether the object was deleted or no longer matches the filter. Delivered once."
+  left: Boolean!
+  "The app at this revision; null on SYNCED and PROGRESS."
+  app: App
+}
+
+"""
+The settings of an app. An absent or null field keeps its value, or has its default in a new app. A list or map replaces
+the whole earlier one, except for ` + "`" + `env` + "`" + `. See ` + "`" + `DeployServiceInput` + "`" + ` for details of the fields that it has too.
+"""
+input DeployAppInput {
+  "The name of the app: a letter, then letters, digits, hyphens and underscores, at most 48."
+  name: String!
+  "The project, with the same form as the name; ` + "`" + `main` + "`" + ` if absent."
+  project: String
+  "The number of replicas, from 0 to 500; default 1."
+  replicas: Int
+  """
+  The image, as in ` + "`" + `launchInstance` + "`" + `; default ` + "`" + `minimal` + "`" + `. The release pins the digest that the name has on the server now.
+  """
+  image: String
+  "The size of a replica, which replaces earlier limits; default SMALL."
+  type: InstanceType
+  "The CPU limit in percent of one core; default that of ` + "`" + `type` + "`" + `."
+  cpuLimit: Int
+  "The memory limit in MiB; default that of ` + "`" + `type` + "`" + `."
+  memLimitMb: Int
+  "The disk limit in MiB; default none."
+  diskLimitMb: Int
+  "The volumes and host directories that all replicas mount. A volume ties them to its node."
+  volumes: [VolumeMountInput!]
+  "The labels of the instances."
+  labels: Map
+  "Linux capabilities to add."
+  capabilities: [String!]
+  "The only permitted node: its id or uid."
+  nodeId: ID
+  "Labels that the nodes must have."
+  nodeSelector: Map
+  "The URL of the files to run. Given without ` + "`" + `sha256` + "`" + `, it is downloaded again as a new release."
+  deployUrl: String
+  "The expected checksum of the download."
+  sha256: String
+  "The entrypoint that replaces that of an OCI image."
+  entrypoint: [String!]
+  "The command."
+  command: [String!]
+  "The user that runs the command."
+  user: String
+  "The working directory."
+  dir: String
+  "The signal that asks the process to end."
+  stopSignal: String
+  "The port in the instance; default that of the image."
+  port: Int
+  "The port of the node. The replicas on a node share a fixed port; with port 0, each gets its own."
+  publish: PublishInput
+  "The health checks; default that of the image, else a TCP check of ` + "`" + `port` + "`" + `."
+  checks: [CheckInput!]
+  "Whether to ignore the health check of the image."
+  skipImageCheck: Boolean
+  "The restart policy; default ALWAYS, without a limit."
+  restart: RestartPolicyInput
+  """
+  The entries of each replica, whose ` + "`" + `service` + "`" + ` is the name of the app by default. The default for an app with a port is
+  one entry with its project as ` + "`" + `cluster` + "`" + `, and the ` + "`" + `protocol` + "`" + ` ` + "`" + `http` + "`" + ` with an HTTP check, else ` + "`" + `tcp` + "`" + ` or ` + "`" + `udp` + "`" + `.
+  """
+  registerWhenStable: [RegistrationSpecInput!]
+  "How long a replica must be healthy before it gets requests; default 5s."
+  stableFor: Duration
+  "Whether to withdraw entries while other hosts cannot reach the published port."
+  requireReachable: Boolean
+  "How long a replica continues to run after it was withdrawn; default 5s."
+  drainFor: Duration
+  """
+  A command that must exit with 0 in an instance of each new release before its first replica starts. It has the
+  release's variables and ` + "`" + `volumes` + "`" + `, and runs without the entrypoint of the image.
+  """
+  beforeDeploy: [String!]
+  """
+  The number of replicas that may be started before the ones that they replace have ended; default 1, or 0 if replicas
+  write to volumes.
+  """
+  surge: Int
+  "The number of replicas that may be stopped before their replacements are ready; default 0, or 1 if ` + "`" + `surge` + "`" + ` is 0."
+  unavailable: Int
+  """
+  The time without progress after which a release fails, at most 48h; default 5m, plus the whole minutes of ` + "`" + `stableFor` + "`" + `.
+  """
+  deadline: Duration
+  "Environment variables to add or change. No query returns their values."
+  env: Map
+  "The names of variables to remove."
+  removeEnv: [String!]
+  "The names of fields of this input, from ` + "`" + `image` + "`" + ` to ` + "`" + `deadline` + "`" + `, that return to their default."
+  reset: [String!]
+  """
+  Whether the input is the whole specification: absent fields return to their default, and other variables are removed.
+  """
+  replace: Boolean = false
+  """
+  An idempotency key of at most 128 bytes: within 24 hours, a repeated request with the same key and input returns the
+  same release.
+  """
+  requestId: String = ""
+}
+
+"A setting that a deployment changes."
+type FieldChange {
+  "The name of the setting; ` + "`" + `env.NAME` + "`" + ` for a variable."
+  field: String!
+  "The old value as text for people; empty for none. Never the value of a variable."
+  from: String!
+  "The new value, in the same form."
+  to: String!
+}
+
+"What a deployment would do with a replica."
+enum PlacementAction {
+  "It continues to run."
+  KEEP
+  "It is started."
+  START
+  "A new one is started, and then the old one is removed."
+  REPLACE
+  "The old one is removed, and then a new one is started."
+  STOP_FIRST
+  "It is removed."
+  REMOVE
+  "The new one has no room."
+  WAIT
+}
+
+"The plan for one replica."
+type Placement {
+  "The name of the replica."
+  replica: String!
+  "What would happen to it."
+  action: PlacementAction!
+  "Its node; empty if it would wait."
+  node: ID!
+  "For WAIT: why each node refuses it."
+  reason: String!
+}
+
+"What a deployment would do."
+type AppPlan {
+  "Whether the app is new."
+  creates: Boolean!
+  "The number of the new release; 0 if the replicas keep theirs."
+  release: Int!
+  "The changed settings."
+  changes: [FieldChange!]!
+  "The replicas in order of their numbers."
+  placements: [Placement!]!
+}
+
+"The result of ` + "`" + `deployApp` + "`" + `."
+type DeployAppPayload {
+  "The app."
+  app: App
+  "The release to roll out, which may be the one that runs already."
+  release: Release
+  "The changed settings; empty for a repeated request."
+  changes: [FieldChange!]!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `scaleApp` + "`" + `."
+input ScaleAppInput {
+  "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  id: ID!
+  "The number of replicas, from 0 to 500."
+  replicas: Int!
+}
+
+"The result of ` + "`" + `scaleApp` + "`" + `."
+type ScaleAppPayload {
+  "The app."
+  app: App
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `rollbackApp` + "`" + `."
+input RollbackAppInput {
+  "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  id: ID!
+  "The release to return to; 0 (the default) for the current one during a rollout, otherwise the previous one."
+  release: Int = 0
+  """
+  An idempotency key of at most 128 bytes: within 24 hours, a repeated request with the same key and input returns the
+  same release.
+  """
+  requestId: String = ""
+}
+
+"The result of ` + "`" + `rollbackApp` + "`" + `."
+type RollbackAppPayload {
+  "The app."
+  app: App
+  "The release to roll out, which may be the one that runs already."
+  release: Release
+  "The changed settings; empty for a repeated request."
+  changes: [FieldChange!]!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `restartApp` + "`" + `."
+input RestartAppInput {
+  "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  id: ID!
+  """
+  An idempotency key of at most 128 bytes: within 24 hours, a repeated request with the same key and input returns the
+  same release.
+  """
+  requestId: String = ""
+}
+
+"The result of ` + "`" + `restartApp` + "`" + `."
+type RestartAppPayload {
+  "The app."
+  app: App
+  "The release to roll out, which may be the one that runs already."
+  release: Release
+  "The changed settings; empty for a repeated request."
+  changes: [FieldChange!]!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `stopApp` + "`" + `."
+input StopAppInput {
+  "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  id: ID!
+}
+
+"The result of ` + "`" + `stopApp` + "`" + `."
+type StopAppPayload {
+  "The app."
+  app: App
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `startApp` + "`" + `."
+input StartAppInput {
+  "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  id: ID!
+}
+
+"The result of ` + "`" + `startApp` + "`" + `."
+type StartAppPayload {
+  "The app."
+  app: App
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `removeApp` + "`" + `."
+input RemoveAppInput {
+  "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  id: ID!
+}
+
+"The result of ` + "`" + `removeApp` + "`" + `."
+type RemoveAppPayload {
+  "The app."
+  app: App
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `pauseRollout` + "`" + `."
+input PauseRolloutInput {
+  "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  id: ID!
+}
+
+"The result of ` + "`" + `pauseRollout` + "`" + `."
+type PauseRolloutPayload {
+  "The app."
+  app: App
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `resumeRollout` + "`" + `."
+input ResumeRolloutInput {
+  "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  id: ID!
+}
+
+"The result of ` + "`" + `resumeRollout` + "`" + `."
+type ResumeRolloutPayload {
+  "The app."
+  app: App
+  "The revision at which the change was committed."
+  revision: Int64!
 }
 
 # --- the discovery feed ------------------------------------------------------
@@ -9087,6 +10833,8 @@ input ServiceReportInput {
   record: String = ""
   "The latest results of its checks, at most 16."
   checks: [CheckResultInput!]
+  "Whether the shared port of its app leads to the service."
+  forwarded: Boolean = false
 }
 
 "The latest result of a health check."
@@ -9345,6 +11093,10 @@ type ServiceAssignment {
   record: String!
   "The signal that asks the process to end; empty for SIGTERM."
   stopSignal: String!
+  "The id of the app whose replicas on the node share the node port; empty if the port is the service's own."
+  sharedPort: ID!
+  "Whether the service is a replica that must get no requests yet."
+  standby: Boolean!
 }
 
 "The node to cordon."
@@ -10074,6 +11826,118 @@ func (ec *executionContext) childFields_AnswerAgentRequestPayload(ctx context.Co
 	return nil, fmt.Errorf("no field named %q was found under type AnswerAgentRequestPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_App(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "id":
+		return ec.fieldContext_App_id(ctx, field)
+	case "project":
+		return ec.fieldContext_App_project(ctx, field)
+	case "name":
+		return ec.fieldContext_App_name(ctx, field)
+	case "replicas":
+		return ec.fieldContext_App_replicas(ctx, field)
+	case "readyReplicas":
+		return ec.fieldContext_App_readyReplicas(ctx, field)
+	case "updatedReplicas":
+		return ec.fieldContext_App_updatedReplicas(ctx, field)
+	case "status":
+		return ec.fieldContext_App_status(ctx, field)
+	case "statusReason":
+		return ec.fieldContext_App_statusReason(ctx, field)
+	case "desired":
+		return ec.fieldContext_App_desired(ctx, field)
+	case "paused":
+		return ec.fieldContext_App_paused(ctx, field)
+	case "targetRelease":
+		return ec.fieldContext_App_targetRelease(ctx, field)
+	case "currentRelease":
+		return ec.fieldContext_App_currentRelease(ctx, field)
+	case "previousRelease":
+		return ec.fieldContext_App_previousRelease(ctx, field)
+	case "latestRelease":
+		return ec.fieldContext_App_latestRelease(ctx, field)
+	case "rollout":
+		return ec.fieldContext_App_rollout(ctx, field)
+	case "releases":
+		return ec.fieldContext_App_releases(ctx, field)
+	case "services":
+		return ec.fieldContext_App_services(ctx, field)
+	case "createdAt":
+		return ec.fieldContext_App_createdAt(ctx, field)
+	case "revision":
+		return ec.fieldContext_App_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type App", field.Name)
+}
+
+func (ec *executionContext) childFields_AppChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "type":
+		return ec.fieldContext_AppChange_type(ctx, field)
+	case "cursor":
+		return ec.fieldContext_AppChange_cursor(ctx, field)
+	case "revision":
+		return ec.fieldContext_AppChange_revision(ctx, field)
+	case "at":
+		return ec.fieldContext_AppChange_at(ctx, field)
+	case "kind":
+		return ec.fieldContext_AppChange_kind(ctx, field)
+	case "reason":
+		return ec.fieldContext_AppChange_reason(ctx, field)
+	case "actor":
+		return ec.fieldContext_AppChange_actor(ctx, field)
+	case "actorKey":
+		return ec.fieldContext_AppChange_actorKey(ctx, field)
+	case "actorAddr":
+		return ec.fieldContext_AppChange_actorAddr(ctx, field)
+	case "previousStatus":
+		return ec.fieldContext_AppChange_previousStatus(ctx, field)
+	case "status":
+		return ec.fieldContext_AppChange_status(ctx, field)
+	case "left":
+		return ec.fieldContext_AppChange_left(ctx, field)
+	case "app":
+		return ec.fieldContext_AppChange_app(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AppChange", field.Name)
+}
+
+func (ec *executionContext) childFields_AppConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "edges":
+		return ec.fieldContext_AppConnection_edges(ctx, field)
+	case "pageInfo":
+		return ec.fieldContext_AppConnection_pageInfo(ctx, field)
+	case "totalCount":
+		return ec.fieldContext_AppConnection_totalCount(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AppConnection", field.Name)
+}
+
+func (ec *executionContext) childFields_AppEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "cursor":
+		return ec.fieldContext_AppEdge_cursor(ctx, field)
+	case "node":
+		return ec.fieldContext_AppEdge_node(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AppEdge", field.Name)
+}
+
+func (ec *executionContext) childFields_AppPlan(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "creates":
+		return ec.fieldContext_AppPlan_creates(ctx, field)
+	case "release":
+		return ec.fieldContext_AppPlan_release(ctx, field)
+	case "changes":
+		return ec.fieldContext_AppPlan_changes(ctx, field)
+	case "placements":
+		return ec.fieldContext_AppPlan_placements(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AppPlan", field.Name)
+}
+
 func (ec *executionContext) childFields_Assignment(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "id":
@@ -10274,6 +12138,10 @@ func (ec *executionContext) childFields_Change(ctx context.Context, field graphq
 		return ec.fieldContext_Change_condition(ctx, field)
 	case "image":
 		return ec.fieldContext_Change_image(ctx, field)
+	case "app":
+		return ec.fieldContext_Change_app(ctx, field)
+	case "release":
+		return ec.fieldContext_Change_release(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Change", field.Name)
 }
@@ -10468,6 +12336,20 @@ func (ec *executionContext) childFields_DegradedReason(ctx context.Context, fiel
 	return nil, fmt.Errorf("no field named %q was found under type DegradedReason", field.Name)
 }
 
+func (ec *executionContext) childFields_DeployAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "app":
+		return ec.fieldContext_DeployAppPayload_app(ctx, field)
+	case "release":
+		return ec.fieldContext_DeployAppPayload_release(ctx, field)
+	case "changes":
+		return ec.fieldContext_DeployAppPayload_changes(ctx, field)
+	case "revision":
+		return ec.fieldContext_DeployAppPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type DeployAppPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_DeployServicePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "service":
@@ -10566,6 +12448,18 @@ func (ec *executionContext) childFields_FeedFinding(ctx context.Context, field g
 	return nil, fmt.Errorf("no field named %q was found under type FeedFinding", field.Name)
 }
 
+func (ec *executionContext) childFields_FieldChange(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "field":
+		return ec.fieldContext_FieldChange_field(ctx, field)
+	case "from":
+		return ec.fieldContext_FieldChange_from(ctx, field)
+	case "to":
+		return ec.fieldContext_FieldChange_to(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type FieldChange", field.Name)
+}
+
 func (ec *executionContext) childFields_ForgetNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "node":
@@ -10612,6 +12506,8 @@ func (ec *executionContext) childFields_HealthChange(ctx context.Context, field 
 		return ec.fieldContext_HealthChange_service(ctx, field)
 	case "condition":
 		return ec.fieldContext_HealthChange_condition(ctx, field)
+	case "app":
+		return ec.fieldContext_HealthChange_app(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type HealthChange", field.Name)
 }
@@ -11216,6 +13112,16 @@ func (ec *executionContext) childFields_PageInfo(ctx context.Context, field grap
 	return nil, fmt.Errorf("no field named %q was found under type PageInfo", field.Name)
 }
 
+func (ec *executionContext) childFields_PauseRolloutPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "app":
+		return ec.fieldContext_PauseRolloutPayload_app(ctx, field)
+	case "revision":
+		return ec.fieldContext_PauseRolloutPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type PauseRolloutPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_Peer(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "id":
@@ -11258,6 +13164,20 @@ func (ec *executionContext) childFields_Peers(ctx context.Context, field graphql
 		return ec.fieldContext_Peers_nodes(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Peers", field.Name)
+}
+
+func (ec *executionContext) childFields_Placement(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "replica":
+		return ec.fieldContext_Placement_replica(ctx, field)
+	case "action":
+		return ec.fieldContext_Placement_action(ctx, field)
+	case "node":
+		return ec.fieldContext_Placement_node(ctx, field)
+	case "reason":
+		return ec.fieldContext_Placement_reason(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Placement", field.Name)
 }
 
 func (ec *executionContext) childFields_Published(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -11450,6 +13370,38 @@ func (ec *executionContext) childFields_RegistryLogin(ctx context.Context, field
 	return nil, fmt.Errorf("no field named %q was found under type RegistryLogin", field.Name)
 }
 
+func (ec *executionContext) childFields_Release(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "id":
+		return ec.fieldContext_Release_id(ctx, field)
+	case "appId":
+		return ec.fieldContext_Release_appId(ctx, field)
+	case "number":
+		return ec.fieldContext_Release_number(ctx, field)
+	case "restartOf":
+		return ec.fieldContext_Release_restartOf(ctx, field)
+	case "status":
+		return ec.fieldContext_Release_status(ctx, field)
+	case "statusReason":
+		return ec.fieldContext_Release_statusReason(ctx, field)
+	case "output":
+		return ec.fieldContext_Release_output(ctx, field)
+	case "imageDigest":
+		return ec.fieldContext_Release_imageDigest(ctx, field)
+	case "spec":
+		return ec.fieldContext_Release_spec(ctx, field)
+	case "envNames":
+		return ec.fieldContext_Release_envNames(ctx, field)
+	case "beforeDeploy":
+		return ec.fieldContext_Release_beforeDeploy(ctx, field)
+	case "actor":
+		return ec.fieldContext_Release_actor(ctx, field)
+	case "createdAt":
+		return ec.fieldContext_Release_createdAt(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Release", field.Name)
+}
+
 func (ec *executionContext) childFields_ReleaseBrakePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "brake":
@@ -11458,6 +13410,68 @@ func (ec *executionContext) childFields_ReleaseBrakePayload(ctx context.Context,
 		return ec.fieldContext_ReleaseBrakePayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ReleaseBrakePayload", field.Name)
+}
+
+func (ec *executionContext) childFields_ReleaseSpec(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "image":
+		return ec.fieldContext_ReleaseSpec_image(ctx, field)
+	case "cpuLimit":
+		return ec.fieldContext_ReleaseSpec_cpuLimit(ctx, field)
+	case "memLimitMb":
+		return ec.fieldContext_ReleaseSpec_memLimitMb(ctx, field)
+	case "diskLimitMb":
+		return ec.fieldContext_ReleaseSpec_diskLimitMb(ctx, field)
+	case "volumes":
+		return ec.fieldContext_ReleaseSpec_volumes(ctx, field)
+	case "capabilities":
+		return ec.fieldContext_ReleaseSpec_capabilities(ctx, field)
+	case "labels":
+		return ec.fieldContext_ReleaseSpec_labels(ctx, field)
+	case "nodeId":
+		return ec.fieldContext_ReleaseSpec_nodeId(ctx, field)
+	case "nodeSelector":
+		return ec.fieldContext_ReleaseSpec_nodeSelector(ctx, field)
+	case "deployUrl":
+		return ec.fieldContext_ReleaseSpec_deployUrl(ctx, field)
+	case "sha256":
+		return ec.fieldContext_ReleaseSpec_sha256(ctx, field)
+	case "command":
+		return ec.fieldContext_ReleaseSpec_command(ctx, field)
+	case "user":
+		return ec.fieldContext_ReleaseSpec_user(ctx, field)
+	case "dir":
+		return ec.fieldContext_ReleaseSpec_dir(ctx, field)
+	case "stopSignal":
+		return ec.fieldContext_ReleaseSpec_stopSignal(ctx, field)
+	case "port":
+		return ec.fieldContext_ReleaseSpec_port(ctx, field)
+	case "publish":
+		return ec.fieldContext_ReleaseSpec_publish(ctx, field)
+	case "checks":
+		return ec.fieldContext_ReleaseSpec_checks(ctx, field)
+	case "restart":
+		return ec.fieldContext_ReleaseSpec_restart(ctx, field)
+	case "registerWhenStable":
+		return ec.fieldContext_ReleaseSpec_registerWhenStable(ctx, field)
+	case "requireReachable":
+		return ec.fieldContext_ReleaseSpec_requireReachable(ctx, field)
+	case "stableFor":
+		return ec.fieldContext_ReleaseSpec_stableFor(ctx, field)
+	case "drainFor":
+		return ec.fieldContext_ReleaseSpec_drainFor(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ReleaseSpec", field.Name)
+}
+
+func (ec *executionContext) childFields_RemoveAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "app":
+		return ec.fieldContext_RemoveAppPayload_app(ctx, field)
+	case "revision":
+		return ec.fieldContext_RemoveAppPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RemoveAppPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_RemoveImagePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -11512,6 +13526,20 @@ func (ec *executionContext) childFields_RenewCertificatePayload(ctx context.Cont
 	return nil, fmt.Errorf("no field named %q was found under type RenewCertificatePayload", field.Name)
 }
 
+func (ec *executionContext) childFields_Replica(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "appId":
+		return ec.fieldContext_Replica_appId(ctx, field)
+	case "release":
+		return ec.fieldContext_Replica_release(ctx, field)
+	case "number":
+		return ec.fieldContext_Replica_number(ctx, field)
+	case "serving":
+		return ec.fieldContext_Replica_serving(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Replica", field.Name)
+}
+
 func (ec *executionContext) childFields_ReportCheckPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "service":
@@ -11528,6 +13556,20 @@ func (ec *executionContext) childFields_ReportInstancesPayload(ctx context.Conte
 		return ec.fieldContext_ReportInstancesPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ReportInstancesPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_RestartAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "app":
+		return ec.fieldContext_RestartAppPayload_app(ctx, field)
+	case "release":
+		return ec.fieldContext_RestartAppPayload_release(ctx, field)
+	case "changes":
+		return ec.fieldContext_RestartAppPayload_changes(ctx, field)
+	case "revision":
+		return ec.fieldContext_RestartAppPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RestartAppPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_RestartInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -11568,6 +13610,16 @@ func (ec *executionContext) childFields_RestartServicePayload(ctx context.Contex
 	return nil, fmt.Errorf("no field named %q was found under type RestartServicePayload", field.Name)
 }
 
+func (ec *executionContext) childFields_ResumeRolloutPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "app":
+		return ec.fieldContext_ResumeRolloutPayload_app(ctx, field)
+	case "revision":
+		return ec.fieldContext_ResumeRolloutPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ResumeRolloutPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_RevokeAccessKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "accessKey":
@@ -11586,6 +13638,32 @@ func (ec *executionContext) childFields_RevokeJoinTokenPayload(ctx context.Conte
 		return ec.fieldContext_RevokeJoinTokenPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type RevokeJoinTokenPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_RollbackAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "app":
+		return ec.fieldContext_RollbackAppPayload_app(ctx, field)
+	case "release":
+		return ec.fieldContext_RollbackAppPayload_release(ctx, field)
+	case "changes":
+		return ec.fieldContext_RollbackAppPayload_changes(ctx, field)
+	case "revision":
+		return ec.fieldContext_RollbackAppPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RollbackAppPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_Rollout(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "surge":
+		return ec.fieldContext_Rollout_surge(ctx, field)
+	case "unavailable":
+		return ec.fieldContext_Rollout_unavailable(ctx, field)
+	case "deadline":
+		return ec.fieldContext_Rollout_deadline(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Rollout", field.Name)
 }
 
 func (ec *executionContext) childFields_RotateAccessKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -11608,6 +13686,16 @@ func (ec *executionContext) childFields_RotateCertificateAuthorityPayload(ctx co
 		return ec.fieldContext_RotateCertificateAuthorityPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type RotateCertificateAuthorityPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_ScaleAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "app":
+		return ec.fieldContext_ScaleAppPayload_app(ctx, field)
+	case "revision":
+		return ec.fieldContext_ScaleAppPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ScaleAppPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_ServerInfo(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -11728,6 +13816,8 @@ func (ec *executionContext) childFields_Service(ctx context.Context, field graph
 		return ec.fieldContext_Service_changes(ctx, field)
 	case "stopSignal":
 		return ec.fieldContext_Service_stopSignal(ctx, field)
+	case "replica":
+		return ec.fieldContext_Service_replica(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Service", field.Name)
 }
@@ -11774,6 +13864,10 @@ func (ec *executionContext) childFields_ServiceAssignment(ctx context.Context, f
 		return ec.fieldContext_ServiceAssignment_record(ctx, field)
 	case "stopSignal":
 		return ec.fieldContext_ServiceAssignment_stopSignal(ctx, field)
+	case "sharedPort":
+		return ec.fieldContext_ServiceAssignment_sharedPort(ctx, field)
+	case "standby":
+		return ec.fieldContext_ServiceAssignment_standby(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ServiceAssignment", field.Name)
 }
@@ -11832,6 +13926,16 @@ func (ec *executionContext) childFields_ServiceEdge(ctx context.Context, field g
 	return nil, fmt.Errorf("no field named %q was found under type ServiceEdge", field.Name)
 }
 
+func (ec *executionContext) childFields_StartAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "app":
+		return ec.fieldContext_StartAppPayload_app(ctx, field)
+	case "revision":
+		return ec.fieldContext_StartAppPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type StartAppPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_StartInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "instance":
@@ -11860,6 +13964,16 @@ func (ec *executionContext) childFields_StatusCount(ctx context.Context, field g
 		return ec.fieldContext_StatusCount_count(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type StatusCount", field.Name)
+}
+
+func (ec *executionContext) childFields_StopAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "app":
+		return ec.fieldContext_StopAppPayload_app(ctx, field)
+	case "revision":
+		return ec.fieldContext_StopAppPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type StopAppPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_StopInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -12234,6 +14348,20 @@ func (ec *executionContext) field_Mutation_createSignIn_args(ctx context.Context
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_deployApp_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (muster.DeployAppInput, error) {
+			return ec.unmarshalNDeployAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐDeployAppInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_deployService_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -12388,6 +14516,20 @@ func (ec *executionContext) field_Mutation_logoutRegistry_args(ctx context.Conte
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_pauseRollout_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (PauseRolloutInput, error) {
+			return ec.unmarshalNPauseRolloutInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPauseRolloutInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_pullImage_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -12450,6 +14592,20 @@ func (ec *executionContext) field_Mutation_releaseBrake_args(ctx context.Context
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (ReleaseBrakeInput, error) {
 			return ec.unmarshalNReleaseBrakeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReleaseBrakeInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_removeApp_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (RemoveAppInput, error) {
+			return ec.unmarshalNRemoveAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAppInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -12556,6 +14712,20 @@ func (ec *executionContext) field_Mutation_reportInstances_args(ctx context.Cont
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_restartApp_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (muster.RestartAppInput, error) {
+			return ec.unmarshalNRestartAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRestartAppInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_restartInstance_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -12576,6 +14746,20 @@ func (ec *executionContext) field_Mutation_restartService_args(ctx context.Conte
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (RestartServiceInput, error) {
 			return ec.unmarshalNRestartServiceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestartServiceInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_resumeRollout_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (ResumeRolloutInput, error) {
+			return ec.unmarshalNResumeRolloutInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐResumeRolloutInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -12612,6 +14796,20 @@ func (ec *executionContext) field_Mutation_revokeJoinToken_args(ctx context.Cont
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_rollbackApp_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (muster.RollbackAppInput, error) {
+			return ec.unmarshalNRollbackAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRollbackAppInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_rotateAccessKey_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -12640,6 +14838,34 @@ func (ec *executionContext) field_Mutation_rotateCertificateAuthority_args(ctx c
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_scaleApp_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (muster.ScaleAppInput, error) {
+			return ec.unmarshalNScaleAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐScaleAppInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_startApp_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (StartAppInput, error) {
+			return ec.unmarshalNStartAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartAppInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_startInstance_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -12660,6 +14886,20 @@ func (ec *executionContext) field_Mutation_startService_args(ctx context.Context
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (StartServiceInput, error) {
 			return ec.unmarshalNStartServiceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartServiceInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_stopApp_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (StopAppInput, error) {
+			return ec.unmarshalNStopAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStopAppInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -12807,6 +15047,50 @@ func (ec *executionContext) field_Query_accessKeys_args(ctx context.Context, raw
 		return nil, err
 	}
 	args["after"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_app_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_apps_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "filter",
+		func(ctx context.Context, v any) (*muster.AppFilter, error) {
+			return ec.unmarshalOAppFilter2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppFilter(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["filter"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg2
 	return args, nil
 }
 
@@ -13082,6 +15366,20 @@ func (ec *executionContext) field_Query_peers_args(ctx context.Context, rawArgs 
 	return args, nil
 }
 
+func (ec *executionContext) field_Query_planApp_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (muster.DeployAppInput, error) {
+			return ec.unmarshalNDeployAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐDeployAppInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Query_registrations_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -13249,6 +15547,36 @@ func (ec *executionContext) field_Subscription_agentRequests_args(ctx context.Co
 		return nil, err
 	}
 	args["incarnation"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_Subscription_appChanges_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "since",
+		func(ctx context.Context, v any) (*muster.Cursor, error) {
+			return ec.unmarshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCursor(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["since"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "initial",
+		func(ctx context.Context, v any) (*bool, error) {
+			return ec.unmarshalOBoolean2ᚖbool(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["initial"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "filter",
+		func(ctx context.Context, v any) (*muster.AppFilter, error) {
+			return ec.unmarshalOAppFilter2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppFilter(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["filter"] = arg2
 	return args, nil
 }
 
@@ -14246,6 +16574,1071 @@ func (ec *executionContext) _AnswerAgentRequestPayload_wanted(ctx context.Contex
 
 func (ec *executionContext) fieldContext_AnswerAgentRequestPayload_wanted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AnswerAgentRequestPayload", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _App_id(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.AppID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "ID")
+}
+
+func (ec *executionContext) _App_project(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_project(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Project, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "String")
+}
+
+func (ec *executionContext) _App_name(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "String")
+}
+
+func (ec *executionContext) _App_replicas(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_replicas(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Replicas, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_replicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
+}
+
+func (ec *executionContext) _App_readyReplicas(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_readyReplicas(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ReadyReplicas, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_readyReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
+}
+
+func (ec *executionContext) _App_updatedReplicas(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_updatedReplicas(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.UpdatedReplicas, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_updatedReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
+}
+
+func (ec *executionContext) _App_status(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.AppStatus) graphql.Marshaler {
+			return ec.marshalNAppStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppStatus(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "AppStatus")
+}
+
+func (ec *executionContext) _App_statusReason(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_statusReason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StatusReason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "String")
+}
+
+func (ec *executionContext) _App_desired(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_desired(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Desired, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.DesiredStatus) graphql.Marshaler {
+			return ec.marshalNDesiredStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐDesiredStatus(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "DesiredStatus")
+}
+
+func (ec *executionContext) _App_paused(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_paused(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Paused, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _App_targetRelease(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_targetRelease(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TargetRelease, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_targetRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
+}
+
+func (ec *executionContext) _App_currentRelease(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_currentRelease(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CurrentRelease, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_currentRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
+}
+
+func (ec *executionContext) _App_previousRelease(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_previousRelease(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PreviousRelease, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_previousRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
+}
+
+func (ec *executionContext) _App_latestRelease(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_latestRelease(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.LatestRelease, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_latestRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
+}
+
+func (ec *executionContext) _App_rollout(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_rollout(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Rollout, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.Rollout) graphql.Marshaler {
+			return ec.marshalNRollout2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRollout(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_rollout(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "App",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Rollout(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _App_releases(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_releases(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.App().Releases(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Release) graphql.Marshaler {
+			return ec.marshalNRelease2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐReleaseᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_releases(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "App",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Release(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _App_services(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_services(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.App().Services(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Service) graphql.Marshaler {
+			return ec.marshalNService2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐServiceᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "App",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Service(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _App_createdAt(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_createdAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CreatedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "Time")
+}
+
+func (ec *executionContext) _App_revision(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _AppChange_type(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_type(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Type, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.EventType) graphql.Marshaler {
+			return ec.marshalNEventType2githubᚗcomᚋmusterᚑcloudᚋmusterᚐEventType(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppChange", field, false, false, "EventType")
+}
+
+func (ec *executionContext) _AppChange_cursor(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Cursor) graphql.Marshaler {
+			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCursor(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppChange", field, true, false, "Cursor")
+}
+
+func (ec *executionContext) _AppChange_revision(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppChange", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _AppChange_at(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_at(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.At, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppChange", field, false, false, "Time")
+}
+
+func (ec *executionContext) _AppChange_kind(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ObjectKind(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.ChangeKind) graphql.Marshaler {
+			return ec.marshalOChangeKind2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppChange", field, true, false, "ChangeKind")
+}
+
+func (ec *executionContext) _AppChange_reason(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _AppChange_actor(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_actor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Actor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _AppChange_actorKey(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_actorKey(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ActorKey, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.KeyID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐKeyID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppChange", field, false, false, "ID")
+}
+
+func (ec *executionContext) _AppChange_actorAddr(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_actorAddr(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ActorAddr, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _AppChange_previousStatus(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_previousStatus(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PreviousStatus, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _AppChange_status(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _AppChange_left(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_left(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Left, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppChange", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _AppChange_app(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppChange_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppChange_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AppChange",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AppConnection_edges(ctx context.Context, field graphql.CollectedField, obj *muster.AppConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppConnection_edges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Edges, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.AppEdge) graphql.Marshaler {
+			return ec.marshalNAppEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppEdgeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AppConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AppEdge(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AppConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *muster.AppConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppConnection_pageInfo(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PageInfo, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.PageInfo) graphql.Marshaler {
+			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPageInfo(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AppConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PageInfo(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AppConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *muster.AppConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppConnection_totalCount(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TotalCount(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppConnection", field, true, false, "Int")
+}
+
+func (ec *executionContext) _AppEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *muster.AppEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppEdge_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppEdge", field, false, false, "String")
+}
+
+func (ec *executionContext) _AppEdge_node(ctx context.Context, field graphql.CollectedField, obj *muster.AppEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppEdge_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalNApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AppEdge",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AppPlan_creates(ctx context.Context, field graphql.CollectedField, obj *muster.AppPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppPlan_creates(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Creates, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppPlan_creates(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppPlan", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _AppPlan_release(ctx context.Context, field graphql.CollectedField, obj *muster.AppPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppPlan_release(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Release, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppPlan_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AppPlan", field, false, false, "Int")
+}
+
+func (ec *executionContext) _AppPlan_changes(ctx context.Context, field graphql.CollectedField, obj *muster.AppPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppPlan_changes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Changes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.FieldChange) graphql.Marshaler {
+			return ec.marshalNFieldChange2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐFieldChangeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppPlan_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AppPlan",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_FieldChange(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AppPlan_placements(ctx context.Context, field graphql.CollectedField, obj *muster.AppPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppPlan_placements(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Placements, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.Placement) graphql.Marshaler {
+			return ec.marshalNPlacement2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPlacementᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppPlan_placements(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AppPlan",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Placement(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _Assignment_id(ctx context.Context, field graphql.CollectedField, obj *muster.Assignment) (ret graphql.Marshaler) {
@@ -16075,6 +19468,72 @@ func (ec *executionContext) fieldContext_Change_image(_ context.Context, field g
 	return fc, nil
 }
 
+func (ec *executionContext) _Change_app(ctx context.Context, field graphql.CollectedField, obj *muster.Change) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Change_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Change_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Change",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Change_release(ctx context.Context, field graphql.CollectedField, obj *muster.Change) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Change_release(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Release, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Release) graphql.Marshaler {
+			return ec.marshalORelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRelease(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Change_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Change",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Release(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _ChangeConnection_edges(ctx context.Context, field graphql.CollectedField, obj *muster.ChangeConnection) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -17608,6 +21067,129 @@ func (ec *executionContext) fieldContext_DegradedReason_message(_ context.Contex
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "String")
 }
 
+func (ec *executionContext) _DeployAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DeployAppPayload_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_DeployAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "DeployAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _DeployAppPayload_release(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DeployAppPayload_release(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Release, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Release) graphql.Marshaler {
+			return ec.marshalORelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRelease(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_DeployAppPayload_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "DeployAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Release(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _DeployAppPayload_changes(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DeployAppPayload_changes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Changes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.FieldChange) graphql.Marshaler {
+			return ec.marshalNFieldChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐFieldChangeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_DeployAppPayload_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "DeployAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_FieldChange(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _DeployAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DeployAppPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_DeployAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("DeployAppPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _DeployServicePayload_service(ctx context.Context, field graphql.CollectedField, obj *DeployServicePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -18307,6 +21889,78 @@ func (ec *executionContext) fieldContext_FeedFinding_damage(_ context.Context, f
 	return graphql.NewScalarFieldContext("FeedFinding", field, false, false, "String")
 }
 
+func (ec *executionContext) _FieldChange_field(ctx context.Context, field graphql.CollectedField, obj *muster.FieldChange) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FieldChange_field(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Field, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_FieldChange_field(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("FieldChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _FieldChange_from(ctx context.Context, field graphql.CollectedField, obj *muster.FieldChange) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FieldChange_from(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.From, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_FieldChange_from(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("FieldChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _FieldChange_to(ctx context.Context, field graphql.CollectedField, obj *muster.FieldChange) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FieldChange_to(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.To, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_FieldChange_to(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("FieldChange", field, false, false, "String")
+}
+
 func (ec *executionContext) _ForgetNodePayload_node(ctx context.Context, field graphql.CollectedField, obj *ForgetNodePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -18803,6 +22457,39 @@ func (ec *executionContext) fieldContext_HealthChange_condition(_ context.Contex
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_Condition(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _HealthChange_app(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_HealthChange_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_HealthChange_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "HealthChange",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
 		},
 	}
 	return fc, nil
@@ -24076,6 +27763,573 @@ func (ec *executionContext) fieldContext_Mutation_removeService(ctx context.Cont
 	return fc, nil
 }
 
+func (ec *executionContext) _Mutation_deployApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_deployApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().DeployApp(ctx, fc.Args["input"].(muster.DeployAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *DeployAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *DeployAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *DeployAppPayload) graphql.Marshaler {
+			return ec.marshalODeployAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐDeployAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_deployApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_DeployAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_deployApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_scaleApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_scaleApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().ScaleApp(ctx, fc.Args["input"].(muster.ScaleAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *ScaleAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *ScaleAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *ScaleAppPayload) graphql.Marshaler {
+			return ec.marshalOScaleAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScaleAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_scaleApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ScaleAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_scaleApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_rollbackApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_rollbackApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RollbackApp(ctx, fc.Args["input"].(muster.RollbackAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RollbackAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RollbackAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RollbackAppPayload) graphql.Marshaler {
+			return ec.marshalORollbackAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRollbackAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_rollbackApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RollbackAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_rollbackApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_restartApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_restartApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RestartApp(ctx, fc.Args["input"].(muster.RestartAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RestartAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RestartAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RestartAppPayload) graphql.Marshaler {
+			return ec.marshalORestartAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestartAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_restartApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RestartAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_restartApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_stopApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_stopApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().StopApp(ctx, fc.Args["input"].(StopAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *StopAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *StopAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *StopAppPayload) graphql.Marshaler {
+			return ec.marshalOStopAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStopAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_stopApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_StopAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_stopApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_startApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_startApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().StartApp(ctx, fc.Args["input"].(StartAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *StartAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *StartAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *StartAppPayload) graphql.Marshaler {
+			return ec.marshalOStartAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_startApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_StartAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_startApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_removeApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_removeApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RemoveApp(ctx, fc.Args["input"].(RemoveAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RemoveAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RemoveAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RemoveAppPayload) graphql.Marshaler {
+			return ec.marshalORemoveAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_removeApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RemoveAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_removeApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_pauseRollout(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_pauseRollout(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().PauseRollout(ctx, fc.Args["input"].(PauseRolloutInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *PauseRolloutPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *PauseRolloutPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *PauseRolloutPayload) graphql.Marshaler {
+			return ec.marshalOPauseRolloutPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPauseRolloutPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_pauseRollout(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PauseRolloutPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_pauseRollout_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_resumeRollout(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_resumeRollout(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().ResumeRollout(ctx, fc.Args["input"].(ResumeRolloutInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *ResumeRolloutPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *ResumeRolloutPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *ResumeRolloutPayload) graphql.Marshaler {
+			return ec.marshalOResumeRolloutPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐResumeRolloutPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_resumeRollout(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ResumeRolloutPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_resumeRollout_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Mutation_register(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -26812,6 +31066,63 @@ func (ec *executionContext) fieldContext_PageInfo_endCursor(_ context.Context, f
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "String")
 }
 
+func (ec *executionContext) _PauseRolloutPayload_app(ctx context.Context, field graphql.CollectedField, obj *PauseRolloutPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PauseRolloutPayload_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_PauseRolloutPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "PauseRolloutPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _PauseRolloutPayload_revision(ctx context.Context, field graphql.CollectedField, obj *PauseRolloutPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PauseRolloutPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PauseRolloutPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PauseRolloutPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _Peer_id(ctx context.Context, field graphql.CollectedField, obj *muster.Peer) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -27140,6 +31451,102 @@ func (ec *executionContext) fieldContext_Peers_nodes(_ context.Context, field gr
 		},
 	}
 	return fc, nil
+}
+
+func (ec *executionContext) _Placement_replica(ctx context.Context, field graphql.CollectedField, obj *muster.Placement) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Placement_replica(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Replica, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Placement_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Placement", field, false, false, "String")
+}
+
+func (ec *executionContext) _Placement_action(ctx context.Context, field graphql.CollectedField, obj *muster.Placement) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Placement_action(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Action, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.PlacementAction) graphql.Marshaler {
+			return ec.marshalNPlacementAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPlacementAction(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Placement_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Placement", field, false, false, "PlacementAction")
+}
+
+func (ec *executionContext) _Placement_node(ctx context.Context, field graphql.CollectedField, obj *muster.Placement) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Placement_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Placement_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Placement", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Placement_reason(ctx context.Context, field graphql.CollectedField, obj *muster.Placement) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Placement_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Placement_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Placement", field, false, false, "String")
 }
 
 func (ec *executionContext) _Published_port(ctx context.Context, field graphql.CollectedField, obj *muster.Published) (ret graphql.Marshaler) {
@@ -28048,6 +32455,195 @@ func (ec *executionContext) fieldContext_Query_services(ctx context.Context, fie
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Query_services_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_app(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().App(ctx, fc.Args["id"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.App
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.App
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_app(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_app_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_apps(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_apps(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Apps(ctx, fc.Args["filter"].(*muster.AppFilter), fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.AppConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.AppConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.AppConnection) graphql.Marshaler {
+			return ec.marshalOAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_apps(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AppConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_apps_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_planApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_planApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().PlanApp(ctx, fc.Args["input"].(muster.DeployAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *muster.AppPlan
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.AppPlan
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.AppPlan) graphql.Marshaler {
+			return ec.marshalOAppPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppPlan(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_planApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AppPlan(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_planApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -30262,6 +34858,327 @@ func (ec *executionContext) fieldContext_RegistryLogin_plainHttp(_ context.Conte
 	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "Boolean")
 }
 
+func (ec *executionContext) _Release_id(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNID2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Release_appId(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_appId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AppID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.AppID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Release_number(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_number(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Number, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Release_restartOf(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_restartOf(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.RestartOf, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_restartOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Release_status(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.ReleaseStatus) graphql.Marshaler {
+			return ec.marshalNReleaseStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐReleaseStatus(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "ReleaseStatus")
+}
+
+func (ec *executionContext) _Release_statusReason(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_statusReason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StatusReason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
+}
+
+func (ec *executionContext) _Release_output(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_output(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Output, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
+}
+
+func (ec *executionContext) _Release_imageDigest(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_imageDigest(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ImageDigest, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_imageDigest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
+}
+
+func (ec *executionContext) _Release_spec(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_spec(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Spec, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.DeployServiceInput) graphql.Marshaler {
+			return ec.marshalNReleaseSpec2githubᚗcomᚋmusterᚑcloudᚋmusterᚐDeployServiceInput(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_spec(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Release",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ReleaseSpec(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Release_envNames(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_envNames(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.EnvNames, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
+}
+
+func (ec *executionContext) _Release_beforeDeploy(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_beforeDeploy(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.BeforeDeploy, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_beforeDeploy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
+}
+
+func (ec *executionContext) _Release_actor(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_actor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Actor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
+}
+
+func (ec *executionContext) _Release_createdAt(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_createdAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CreatedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "Time")
+}
+
 func (ec *executionContext) _ReleaseBrakePayload_brake(ctx context.Context, field graphql.CollectedField, obj *ReleaseBrakePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -30317,6 +35234,660 @@ func (ec *executionContext) _ReleaseBrakePayload_revision(ctx context.Context, f
 
 func (ec *executionContext) fieldContext_ReleaseBrakePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseBrakePayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _ReleaseSpec_image(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_image(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Image, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
+}
+
+func (ec *executionContext) _ReleaseSpec_cpuLimit(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_cpuLimit(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CPULimit, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
+}
+
+func (ec *executionContext) _ReleaseSpec_memLimitMb(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_memLimitMb(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.MemLimitMB, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
+}
+
+func (ec *executionContext) _ReleaseSpec_diskLimitMb(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_diskLimitMb(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.DiskLimitMB, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_diskLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
+}
+
+func (ec *executionContext) _ReleaseSpec_volumes(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.VolumeMount) graphql.Marshaler {
+			return ec.marshalNVolumeMount2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeMountᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ReleaseSpec",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeMount(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ReleaseSpec_capabilities(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_capabilities(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Capabilities, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_capabilities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
+}
+
+func (ec *executionContext) _ReleaseSpec_labels(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_labels(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Labels, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.Map) graphql.Marshaler {
+			return ec.marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMap(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Map")
+}
+
+func (ec *executionContext) _ReleaseSpec_nodeId(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_nodeId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.NodeID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *string) graphql.Marshaler {
+			return ec.marshalOID2ᚖstring(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "ID")
+}
+
+func (ec *executionContext) _ReleaseSpec_nodeSelector(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_nodeSelector(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.NodeSelector, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.Map) graphql.Marshaler {
+			return ec.marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMap(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_nodeSelector(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Map")
+}
+
+func (ec *executionContext) _ReleaseSpec_deployUrl(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_deployUrl(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.DeployURL, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_deployUrl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
+}
+
+func (ec *executionContext) _ReleaseSpec_sha256(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_sha256(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.SHA256, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_sha256(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
+}
+
+func (ec *executionContext) _ReleaseSpec_command(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_command(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Command, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
+}
+
+func (ec *executionContext) _ReleaseSpec_user(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_user(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.User, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
+}
+
+func (ec *executionContext) _ReleaseSpec_dir(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_dir(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Dir, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
+}
+
+func (ec *executionContext) _ReleaseSpec_stopSignal(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_stopSignal(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StopSignal, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
+}
+
+func (ec *executionContext) _ReleaseSpec_port(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_port(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Port, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
+}
+
+func (ec *executionContext) _ReleaseSpec_publish(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_publish(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Publish, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Published) graphql.Marshaler {
+			return ec.marshalOPublished2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPublished(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_publish(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ReleaseSpec",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Published(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ReleaseSpec_checks(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_checks(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Checks, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.Check) graphql.Marshaler {
+			return ec.marshalNCheck2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCheckᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ReleaseSpec",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Check(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ReleaseSpec_restart(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_restart(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Restart, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.RestartPolicy) graphql.Marshaler {
+			return ec.marshalNRestartPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRestartPolicy(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ReleaseSpec",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RestartPolicy(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ReleaseSpec_registerWhenStable(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_registerWhenStable(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.RegisterWhenStable, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.RegistrationSpec) graphql.Marshaler {
+			return ec.marshalNRegistrationSpec2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRegistrationSpecᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_registerWhenStable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ReleaseSpec",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RegistrationSpec(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ReleaseSpec_requireReachable(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_requireReachable(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.RequireReachable, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_requireReachable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _ReleaseSpec_stableFor(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_stableFor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StableFor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_stableFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _ReleaseSpec_drainFor(ctx context.Context, field graphql.CollectedField, obj *muster.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_drainFor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.DrainFor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2ᚖtimeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_drainFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _RemoveAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *RemoveAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveAppPayload_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RemoveAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RemoveAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveAppPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RemoveAppPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _RemoveImagePayload_image(ctx context.Context, field graphql.CollectedField, obj *RemoveImagePayload) (ret graphql.Marshaler) {
@@ -30619,6 +36190,102 @@ func (ec *executionContext) fieldContext_RenewCertificatePayload_ca(_ context.Co
 	return graphql.NewScalarFieldContext("RenewCertificatePayload", field, false, false, "String")
 }
 
+func (ec *executionContext) _Replica_appId(ctx context.Context, field graphql.CollectedField, obj *muster.Replica) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Replica_appId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AppID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.AppID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Replica_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Replica", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Replica_release(ctx context.Context, field graphql.CollectedField, obj *muster.Replica) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Replica_release(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Release, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Replica_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Replica", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Replica_number(ctx context.Context, field graphql.CollectedField, obj *muster.Replica) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Replica_number(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Number, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Replica_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Replica", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Replica_serving(ctx context.Context, field graphql.CollectedField, obj *muster.Replica) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Replica_serving(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Serving, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Replica_serving(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Replica", field, false, false, "Boolean")
+}
+
 func (ec *executionContext) _ReportCheckPayload_service(ctx context.Context, field graphql.CollectedField, obj *ReportCheckPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -30698,6 +36365,129 @@ func (ec *executionContext) _ReportInstancesPayload_revision(ctx context.Context
 
 func (ec *executionContext) fieldContext_ReportInstancesPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReportInstancesPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _RestartAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *RestartAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RestartAppPayload_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RestartAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RestartAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RestartAppPayload_release(ctx context.Context, field graphql.CollectedField, obj *RestartAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RestartAppPayload_release(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Release, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Release) graphql.Marshaler {
+			return ec.marshalORelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRelease(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RestartAppPayload_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RestartAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Release(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RestartAppPayload_changes(ctx context.Context, field graphql.CollectedField, obj *RestartAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RestartAppPayload_changes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Changes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.FieldChange) graphql.Marshaler {
+			return ec.marshalNFieldChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐFieldChangeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RestartAppPayload_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RestartAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_FieldChange(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RestartAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RestartAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RestartAppPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RestartAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RestartAppPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _RestartInstancePayload_instance(ctx context.Context, field graphql.CollectedField, obj *RestartInstancePayload) (ret graphql.Marshaler) {
@@ -30958,6 +36748,63 @@ func (ec *executionContext) fieldContext_RestartServicePayload_revision(_ contex
 	return graphql.NewScalarFieldContext("RestartServicePayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _ResumeRolloutPayload_app(ctx context.Context, field graphql.CollectedField, obj *ResumeRolloutPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ResumeRolloutPayload_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ResumeRolloutPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ResumeRolloutPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ResumeRolloutPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ResumeRolloutPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ResumeRolloutPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ResumeRolloutPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ResumeRolloutPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _RevokeAccessKeyPayload_accessKey(ctx context.Context, field graphql.CollectedField, obj *RevokeAccessKeyPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -31070,6 +36917,201 @@ func (ec *executionContext) _RevokeJoinTokenPayload_revision(ctx context.Context
 
 func (ec *executionContext) fieldContext_RevokeJoinTokenPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevokeJoinTokenPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _RollbackAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *RollbackAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RollbackAppPayload_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RollbackAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RollbackAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RollbackAppPayload_release(ctx context.Context, field graphql.CollectedField, obj *RollbackAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RollbackAppPayload_release(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Release, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Release) graphql.Marshaler {
+			return ec.marshalORelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRelease(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RollbackAppPayload_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RollbackAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Release(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RollbackAppPayload_changes(ctx context.Context, field graphql.CollectedField, obj *RollbackAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RollbackAppPayload_changes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Changes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.FieldChange) graphql.Marshaler {
+			return ec.marshalNFieldChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐFieldChangeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RollbackAppPayload_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RollbackAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_FieldChange(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RollbackAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RollbackAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RollbackAppPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RollbackAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RollbackAppPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _Rollout_surge(ctx context.Context, field graphql.CollectedField, obj *muster.Rollout) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Rollout_surge(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Surge, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Rollout_surge(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Rollout", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Rollout_unavailable(ctx context.Context, field graphql.CollectedField, obj *muster.Rollout) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Rollout_unavailable(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Unavailable, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Rollout_unavailable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Rollout", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Rollout_deadline(ctx context.Context, field graphql.CollectedField, obj *muster.Rollout) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Rollout_deadline(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Deadline, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Rollout_deadline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Rollout", field, false, false, "Duration")
 }
 
 func (ec *executionContext) _RotateAccessKeyPayload_accessKey(ctx context.Context, field graphql.CollectedField, obj *RotateAccessKeyPayload) (ret graphql.Marshaler) {
@@ -31208,6 +37250,63 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload_revision(ctx cont
 
 func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateCertificateAuthorityPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _ScaleAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *ScaleAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ScaleAppPayload_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ScaleAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ScaleAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ScaleAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ScaleAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ScaleAppPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ScaleAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ScaleAppPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _ServerInfo_version(ctx context.Context, field graphql.CollectedField, obj *muster.ServerInfo) (ret graphql.Marshaler) {
@@ -32623,6 +38722,39 @@ func (ec *executionContext) fieldContext_Service_stopSignal(_ context.Context, f
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
 
+func (ec *executionContext) _Service_replica(ctx context.Context, field graphql.CollectedField, obj *muster.Service) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Service_replica(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Replica, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Replica) graphql.Marshaler {
+			return ec.marshalOReplica2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐReplica(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Service_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Service",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Replica(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _ServiceAssignment_id(ctx context.Context, field graphql.CollectedField, obj *muster.ServiceAssignment) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -33130,6 +39262,54 @@ func (ec *executionContext) fieldContext_ServiceAssignment_stopSignal(_ context.
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
 
+func (ec *executionContext) _ServiceAssignment_sharedPort(ctx context.Context, field graphql.CollectedField, obj *muster.ServiceAssignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ServiceAssignment_sharedPort(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.SharedPort, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.AppID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ServiceAssignment_sharedPort(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "ID")
+}
+
+func (ec *executionContext) _ServiceAssignment_standby(ctx context.Context, field graphql.CollectedField, obj *muster.ServiceAssignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ServiceAssignment_standby(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Standby, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ServiceAssignment_standby(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
+}
+
 func (ec *executionContext) _ServiceChange_type(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -33598,6 +39778,63 @@ func (ec *executionContext) fieldContext_ServiceEdge_node(_ context.Context, fie
 	return fc, nil
 }
 
+func (ec *executionContext) _StartAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *StartAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_StartAppPayload_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_StartAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "StartAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _StartAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *StartAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_StartAppPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_StartAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("StartAppPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _StartInstancePayload_instance(ctx context.Context, field graphql.CollectedField, obj *StartInstancePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -33758,6 +39995,63 @@ func (ec *executionContext) _StatusCount_count(ctx context.Context, field graphq
 
 func (ec *executionContext) fieldContext_StatusCount_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StatusCount", field, false, false, "Int")
+}
+
+func (ec *executionContext) _StopAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *StopAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_StopAppPayload_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_StopAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "StopAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _StopAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *StopAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_StopAppPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_StopAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("StopAppPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _StopInstancePayload_instance(ctx context.Context, field graphql.CollectedField, obj *StopInstancePayload) (ret graphql.Marshaler) {
@@ -34120,6 +40414,69 @@ func (ec *executionContext) fieldContext_Subscription_serviceChanges(ctx context
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Subscription_serviceChanges_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Subscription_appChanges(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_appChanges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().AppChanges(ctx, fc.Args["since"].(*muster.Cursor), fc.Args["initial"].(*bool), fc.Args["filter"].(*muster.AppFilter))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.Event
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.Event
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Event) graphql.Marshaler {
+			return ec.marshalOAppChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐEvent(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_appChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AppChange(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_appChanges_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -36386,6 +42743,69 @@ func UnmarshalAnswerAgentRequestInput(ctx context.Context, raw any) (muster.Agen
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputAppFilter(ctx context.Context, obj any) (muster.AppFilter, error) {
+	var it muster.AppFilter
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"id", "project", "name", "status"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalOID2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		case "project":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("project"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Project = data
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "status":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("status"))
+			data, err := ec.unmarshalOAppStatus2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppStatusᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Status = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalAppFilter unmarshals raw into the AppFilter input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalAppFilter(ctx context.Context, raw any) (muster.AppFilter, error) {
+	var out muster.AppFilter
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "AppFilter", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputAuditFilter(ctx context.Context, obj any) (muster.AuditFilter, error) {
 	var it muster.AuditFilter
 	if obj == nil {
@@ -36953,6 +43373,314 @@ func (ec *executionContext) unmarshalInputCreateSignInInput(ctx context.Context,
 func UnmarshalCreateSignInInput(ctx context.Context, raw any) (CreateSignInInput, error) {
 	var out CreateSignInInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "CreateSignInInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, obj any) (muster.DeployAppInput, error) {
+	var it muster.DeployAppInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["replace"]; !present {
+		asMap["replace"] = false
+	}
+	if _, present := asMap["requestId"]; !present {
+		asMap["requestId"] = ""
+	}
+
+	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "surge", "unavailable", "deadline", "env", "removeEnv", "reset", "replace", "requestId"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "project":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("project"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Project = data
+		case "replicas":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("replicas"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Replicas = data
+		case "image":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("image"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Image = data
+		case "type":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("type"))
+			data, err := ec.unmarshalOInstanceType2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceType(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Type = data
+		case "cpuLimit":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("cpuLimit"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.CPULimit = data
+		case "memLimitMb":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("memLimitMb"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.MemLimitMB = data
+		case "diskLimitMb":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("diskLimitMb"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.DiskLimitMB = data
+		case "volumes":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volumes"))
+			data, err := ec.unmarshalOVolumeMountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeMountᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Volumes = data
+		case "labels":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("labels"))
+			data, err := ec.unmarshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMap(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Labels = data
+		case "capabilities":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("capabilities"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Capabilities = data
+		case "nodeId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("nodeId"))
+			data, err := ec.unmarshalOID2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.NodeID = data
+		case "nodeSelector":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("nodeSelector"))
+			data, err := ec.unmarshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMap(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.NodeSelector = data
+		case "deployUrl":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("deployUrl"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.DeployURL = data
+		case "sha256":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("sha256"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.SHA256 = data
+		case "entrypoint":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("entrypoint"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Entrypoint = data
+		case "command":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("command"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Command = data
+		case "user":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("user"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.User = data
+		case "dir":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("dir"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Dir = data
+		case "stopSignal":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("stopSignal"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.StopSignal = data
+		case "port":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("port"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Port = data
+		case "publish":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("publish"))
+			data, err := ec.unmarshalOPublishInput2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPublished(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Publish = data
+		case "checks":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("checks"))
+			data, err := ec.unmarshalOCheckInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCheckᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Checks = data
+		case "skipImageCheck":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("skipImageCheck"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.SkipImageCheck = data
+		case "restart":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("restart"))
+			data, err := ec.unmarshalORestartPolicyInput2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRestartPolicy(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Restart = data
+		case "registerWhenStable":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("registerWhenStable"))
+			data, err := ec.unmarshalORegistrationSpecInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRegistrationSpecᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RegisterWhenStable = data
+		case "stableFor":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("stableFor"))
+			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.StableFor = data
+		case "requireReachable":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("requireReachable"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RequireReachable = data
+		case "drainFor":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("drainFor"))
+			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.DrainFor = data
+		case "beforeDeploy":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("beforeDeploy"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.BeforeDeploy = data
+		case "surge":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("surge"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Surge = data
+		case "unavailable":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("unavailable"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Unavailable = data
+		case "deadline":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("deadline"))
+			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Deadline = data
+		case "env":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("env"))
+			data, err := ec.unmarshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMap(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Env = data
+		case "removeEnv":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("removeEnv"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RemoveEnv = data
+		case "reset":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("reset"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Reset = data
+		case "replace":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("replace"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Replace = data
+		case "requestId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("requestId"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RequestID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalDeployAppInput unmarshals raw into the DeployAppInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalDeployAppInput(ctx context.Context, raw any) (muster.DeployAppInput, error) {
+	var out muster.DeployAppInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "DeployAppInput", raw, &out)
 	return out, err
 }
 
@@ -38587,6 +45315,48 @@ func UnmarshalNodeFilter(ctx context.Context, raw any) (muster.NodeFilter, error
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputPauseRolloutInput(ctx context.Context, obj any) (PauseRolloutInput, error) {
+	var it PauseRolloutInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"id"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNID2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalPauseRolloutInput unmarshals raw into the PauseRolloutInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalPauseRolloutInput(ctx context.Context, raw any) (PauseRolloutInput, error) {
+	var out PauseRolloutInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "PauseRolloutInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputPublishInput(ctx context.Context, obj any) (muster.Published, error) {
 	var it muster.Published
 	if obj == nil {
@@ -39366,6 +46136,48 @@ func UnmarshalReleaseBrakeInput(ctx context.Context, raw any) (ReleaseBrakeInput
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputRemoveAppInput(ctx context.Context, obj any) (RemoveAppInput, error) {
+	var it RemoveAppInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"id"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNID2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRemoveAppInput unmarshals raw into the RemoveAppInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRemoveAppInput(ctx context.Context, raw any) (RemoveAppInput, error) {
+	var out RemoveAppInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RemoveAppInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputRemoveImageInput(ctx context.Context, obj any) (RemoveImageInput, error) {
 	var it RemoveImageInput
 	if obj == nil {
@@ -39748,6 +46560,59 @@ func UnmarshalReportInstancesInput(ctx context.Context, raw any) (muster.ReportI
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputRestartAppInput(ctx context.Context, obj any) (muster.RestartAppInput, error) {
+	var it muster.RestartAppInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["requestId"]; !present {
+		asMap["requestId"] = ""
+	}
+
+	fieldsInOrder := [...]string{"id", "requestId"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		case "requestId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("requestId"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RequestID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRestartAppInput unmarshals raw into the RestartAppInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRestartAppInput(ctx context.Context, raw any) (muster.RestartAppInput, error) {
+	var out muster.RestartAppInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RestartAppInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputRestartInstanceInput(ctx context.Context, obj any) (RestartInstanceInput, error) {
 	var it RestartInstanceInput
 	if obj == nil {
@@ -39928,6 +46793,48 @@ func UnmarshalRestartServiceInput(ctx context.Context, raw any) (RestartServiceI
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputResumeRolloutInput(ctx context.Context, obj any) (ResumeRolloutInput, error) {
+	var it ResumeRolloutInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"id"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNID2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalResumeRolloutInput unmarshals raw into the ResumeRolloutInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalResumeRolloutInput(ctx context.Context, raw any) (ResumeRolloutInput, error) {
+	var out ResumeRolloutInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "ResumeRolloutInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputRevokeAccessKeyInput(ctx context.Context, obj any) (RevokeAccessKeyInput, error) {
 	var it RevokeAccessKeyInput
 	if obj == nil {
@@ -40009,6 +46916,69 @@ func (ec *executionContext) unmarshalInputRevokeJoinTokenInput(ctx context.Conte
 func UnmarshalRevokeJoinTokenInput(ctx context.Context, raw any) (RevokeJoinTokenInput, error) {
 	var out RevokeJoinTokenInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "RevokeJoinTokenInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputRollbackAppInput(ctx context.Context, obj any) (muster.RollbackAppInput, error) {
+	var it muster.RollbackAppInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["release"]; !present {
+		asMap["release"] = 0
+	}
+	if _, present := asMap["requestId"]; !present {
+		asMap["requestId"] = ""
+	}
+
+	fieldsInOrder := [...]string{"id", "release", "requestId"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		case "release":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("release"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Release = data
+		case "requestId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("requestId"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.RequestID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRollbackAppInput unmarshals raw into the RollbackAppInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRollbackAppInput(ctx context.Context, raw any) (muster.RollbackAppInput, error) {
+	var out muster.RollbackAppInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RollbackAppInput", raw, &out)
 	return out, err
 }
 
@@ -40104,6 +47074,55 @@ func (ec *executionContext) unmarshalInputRotateCertificateAuthorityInput(ctx co
 func UnmarshalRotateCertificateAuthorityInput(ctx context.Context, raw any) (RotateCertificateAuthorityInput, error) {
 	var out RotateCertificateAuthorityInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "RotateCertificateAuthorityInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputScaleAppInput(ctx context.Context, obj any) (muster.ScaleAppInput, error) {
+	var it muster.ScaleAppInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"id", "replicas"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		case "replicas":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("replicas"))
+			data, err := ec.unmarshalNInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Replicas = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalScaleAppInput unmarshals raw into the ScaleAppInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalScaleAppInput(ctx context.Context, raw any) (muster.ScaleAppInput, error) {
+	var out muster.ScaleAppInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "ScaleAppInput", raw, &out)
 	return out, err
 }
 
@@ -40203,8 +47222,11 @@ func (ec *executionContext) unmarshalInputServiceReportInput(ctx context.Context
 	if _, present := asMap["record"]; !present {
 		asMap["record"] = ""
 	}
+	if _, present := asMap["forwarded"]; !present {
+		asMap["forwarded"] = false
+	}
 
-	fieldsInOrder := [...]string{"id", "generation", "status", "reason", "health", "healthReason", "restarts", "pid", "exitCode", "sha256", "record", "checks"}
+	fieldsInOrder := [...]string{"id", "generation", "status", "reason", "health", "healthReason", "restarts", "pid", "exitCode", "sha256", "record", "checks", "forwarded"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -40295,6 +47317,13 @@ func (ec *executionContext) unmarshalInputServiceReportInput(ctx context.Context
 				return it, err
 			}
 			it.Checks = data
+		case "forwarded":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("forwarded"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Forwarded = data
 		}
 	}
 	return it, nil
@@ -40309,6 +47338,48 @@ func (ec *executionContext) unmarshalInputServiceReportInput(ctx context.Context
 func UnmarshalServiceReportInput(ctx context.Context, raw any) (muster.ServiceReportInput, error) {
 	var out muster.ServiceReportInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "ServiceReportInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputStartAppInput(ctx context.Context, obj any) (StartAppInput, error) {
+	var it StartAppInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"id"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNID2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalStartAppInput unmarshals raw into the StartAppInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalStartAppInput(ctx context.Context, raw any) (StartAppInput, error) {
+	var out StartAppInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "StartAppInput", raw, &out)
 	return out, err
 }
 
@@ -40393,6 +47464,48 @@ func (ec *executionContext) unmarshalInputStartServiceInput(ctx context.Context,
 func UnmarshalStartServiceInput(ctx context.Context, raw any) (StartServiceInput, error) {
 	var out StartServiceInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "StartServiceInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputStopAppInput(ctx context.Context, obj any) (StopAppInput, error) {
+	var it StopAppInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"id"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNID2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalStopAppInput unmarshals raw into the StopAppInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalStopAppInput(ctx context.Context, raw any) (StopAppInput, error) {
+	var out StopAppInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "StopAppInput", raw, &out)
 	return out, err
 }
 
@@ -41047,6 +48160,353 @@ func (ec *executionContext) _AnswerAgentRequestPayload(ctx context.Context, sel 
 	return out
 }
 
+var appImplementors = []string{"App"}
+
+func (ec *executionContext) _App(ctx context.Context, sel ast.SelectionSet, obj *muster.App) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, appImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("App")
+		case "id":
+			out.Values[i] = ec._App_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "project":
+			out.Values[i] = ec._App_project(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "name":
+			out.Values[i] = ec._App_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "replicas":
+			out.Values[i] = ec._App_replicas(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "readyReplicas":
+			out.Values[i] = ec._App_readyReplicas(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "updatedReplicas":
+			out.Values[i] = ec._App_updatedReplicas(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "status":
+			out.Values[i] = ec._App_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "statusReason":
+			out.Values[i] = ec._App_statusReason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "desired":
+			out.Values[i] = ec._App_desired(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "paused":
+			out.Values[i] = ec._App_paused(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "targetRelease":
+			out.Values[i] = ec._App_targetRelease(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "currentRelease":
+			out.Values[i] = ec._App_currentRelease(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "previousRelease":
+			out.Values[i] = ec._App_previousRelease(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "latestRelease":
+			out.Values[i] = ec._App_latestRelease(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "rollout":
+			out.Values[i] = ec._App_rollout(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "releases":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._App_releases(ctx, field, obj)
+				})
+		case "services":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._App_services(ctx, field, obj)
+				})
+		case "createdAt":
+			out.Values[i] = ec._App_createdAt(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "revision":
+			out.Values[i] = ec._App_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var appChangeImplementors = []string{"AppChange"}
+
+func (ec *executionContext) _AppChange(ctx context.Context, sel ast.SelectionSet, obj *muster.Event) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, appChangeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AppChange")
+		case "type":
+			out.Values[i] = ec._AppChange_type(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "cursor":
+			out.Values[i] = ec._AppChange_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._AppChange_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "at":
+			out.Values[i] = ec._AppChange_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "kind":
+			out.Values[i] = ec._AppChange_kind(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "reason":
+			out.Values[i] = ec._AppChange_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "actor":
+			out.Values[i] = ec._AppChange_actor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "actorKey":
+			out.Values[i] = ec._AppChange_actorKey(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "actorAddr":
+			out.Values[i] = ec._AppChange_actorAddr(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "previousStatus":
+			out.Values[i] = ec._AppChange_previousStatus(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "status":
+			out.Values[i] = ec._AppChange_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "left":
+			out.Values[i] = ec._AppChange_left(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "app":
+			out.Values[i] = ec._AppChange_app(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var appConnectionImplementors = []string{"AppConnection"}
+
+func (ec *executionContext) _AppConnection(ctx context.Context, sel ast.SelectionSet, obj *muster.AppConnection) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, appConnectionImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AppConnection")
+		case "edges":
+			out.Values[i] = ec._AppConnection_edges(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "pageInfo":
+			out.Values[i] = ec._AppConnection_pageInfo(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "totalCount":
+			out.Values[i] = ec._AppConnection_totalCount(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var appEdgeImplementors = []string{"AppEdge"}
+
+func (ec *executionContext) _AppEdge(ctx context.Context, sel ast.SelectionSet, obj *muster.AppEdge) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, appEdgeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AppEdge")
+		case "cursor":
+			out.Values[i] = ec._AppEdge_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._AppEdge_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var appPlanImplementors = []string{"AppPlan"}
+
+func (ec *executionContext) _AppPlan(ctx context.Context, sel ast.SelectionSet, obj *muster.AppPlan) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, appPlanImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AppPlan")
+		case "creates":
+			out.Values[i] = ec._AppPlan_creates(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "release":
+			out.Values[i] = ec._AppPlan_release(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "changes":
+			out.Values[i] = ec._AppPlan_changes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "placements":
+			out.Values[i] = ec._AppPlan_placements(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var assignmentImplementors = []string{"Assignment"}
 
 func (ec *executionContext) _Assignment(ctx context.Context, sel ast.SelectionSet, obj *muster.Assignment) graphql.Marshaler {
@@ -41667,6 +49127,16 @@ func (ec *executionContext) _Change(ctx context.Context, sel ast.SelectionSet, o
 			}
 		case "image":
 			out.Values[i] = ec._Change_image(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "app":
+			out.Values[i] = ec._Change_app(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "release":
+			out.Values[i] = ec._Change_release(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
@@ -42318,6 +49788,54 @@ func (ec *executionContext) _DegradedReason(ctx context.Context, sel ast.Selecti
 	return out
 }
 
+var deployAppPayloadImplementors = []string{"DeployAppPayload"}
+
+func (ec *executionContext) _DeployAppPayload(ctx context.Context, sel ast.SelectionSet, obj *DeployAppPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, deployAppPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("DeployAppPayload")
+		case "app":
+			out.Values[i] = ec._DeployAppPayload_app(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "release":
+			out.Values[i] = ec._DeployAppPayload_release(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "changes":
+			out.Values[i] = ec._DeployAppPayload_changes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._DeployAppPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var deployServicePayloadImplementors = []string{"DeployServicePayload"}
 
 func (ec *executionContext) _DeployServicePayload(ctx context.Context, sel ast.SelectionSet, obj *DeployServicePayload) graphql.Marshaler {
@@ -42654,6 +50172,49 @@ func (ec *executionContext) _FeedFinding(ctx context.Context, sel ast.SelectionS
 	return out
 }
 
+var fieldChangeImplementors = []string{"FieldChange"}
+
+func (ec *executionContext) _FieldChange(ctx context.Context, sel ast.SelectionSet, obj *muster.FieldChange) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, fieldChangeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("FieldChange")
+		case "field":
+			out.Values[i] = ec._FieldChange_field(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "from":
+			out.Values[i] = ec._FieldChange_from(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "to":
+			out.Values[i] = ec._FieldChange_to(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var forgetNodePayloadImplementors = []string{"ForgetNodePayload"}
 
 func (ec *executionContext) _ForgetNodePayload(ctx context.Context, sel ast.SelectionSet, obj *ForgetNodePayload) graphql.Marshaler {
@@ -42785,6 +50346,11 @@ func (ec *executionContext) _HealthChange(ctx context.Context, sel ast.Selection
 			}
 		case "condition":
 			out.Values[i] = ec._HealthChange_condition(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "app":
+			out.Values[i] = ec._HealthChange_app(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
@@ -44387,6 +51953,69 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "deployApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_deployApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "scaleApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_scaleApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "rollbackApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_rollbackApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "restartApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_restartApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "stopApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_stopApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "startApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_startApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "removeApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_removeApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "pauseRollout":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_pauseRollout(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "resumeRollout":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_resumeRollout(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		case "register":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_register(ctx, field)
@@ -45054,6 +52683,44 @@ func (ec *executionContext) _PageInfo(ctx context.Context, sel ast.SelectionSet,
 	return out
 }
 
+var pauseRolloutPayloadImplementors = []string{"PauseRolloutPayload"}
+
+func (ec *executionContext) _PauseRolloutPayload(ctx context.Context, sel ast.SelectionSet, obj *PauseRolloutPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, pauseRolloutPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("PauseRolloutPayload")
+		case "app":
+			out.Values[i] = ec._PauseRolloutPayload_app(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._PauseRolloutPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var peerImplementors = []string{"Peer"}
 
 func (ec *executionContext) _Peer(ctx context.Context, sel ast.SelectionSet, obj *muster.Peer) graphql.Marshaler {
@@ -45183,6 +52850,54 @@ func (ec *executionContext) _Peers(ctx context.Context, sel ast.SelectionSet, ob
 			}
 		case "nodes":
 			out.Values[i] = ec._Peers_nodes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var placementImplementors = []string{"Placement"}
+
+func (ec *executionContext) _Placement(ctx context.Context, sel ast.SelectionSet, obj *muster.Placement) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, placementImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Placement")
+		case "replica":
+			out.Values[i] = ec._Placement_replica(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "action":
+			out.Values[i] = ec._Placement_action(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._Placement_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "reason":
+			out.Values[i] = ec._Placement_reason(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -45380,6 +53095,24 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				true, false,
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_services(ctx, field)
+				})
+		case "app":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_app(ctx, field)
+				})
+		case "apps":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_apps(ctx, field)
+				})
+		case "planApp":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_planApp(ctx, field)
 				})
 		case "registrations":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
@@ -46023,6 +53756,99 @@ func (ec *executionContext) _RegistryLogin(ctx context.Context, sel ast.Selectio
 	return out
 }
 
+var releaseImplementors = []string{"Release"}
+
+func (ec *executionContext) _Release(ctx context.Context, sel ast.SelectionSet, obj *muster.Release) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, releaseImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Release")
+		case "id":
+			out.Values[i] = ec._Release_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "appId":
+			out.Values[i] = ec._Release_appId(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "number":
+			out.Values[i] = ec._Release_number(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "restartOf":
+			out.Values[i] = ec._Release_restartOf(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "status":
+			out.Values[i] = ec._Release_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "statusReason":
+			out.Values[i] = ec._Release_statusReason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "output":
+			out.Values[i] = ec._Release_output(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "imageDigest":
+			out.Values[i] = ec._Release_imageDigest(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "spec":
+			out.Values[i] = ec._Release_spec(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "envNames":
+			out.Values[i] = ec._Release_envNames(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "beforeDeploy":
+			out.Values[i] = ec._Release_beforeDeploy(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "actor":
+			out.Values[i] = ec._Release_actor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "createdAt":
+			out.Values[i] = ec._Release_createdAt(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var releaseBrakePayloadImplementors = []string{"ReleaseBrakePayload"}
 
 func (ec *executionContext) _ReleaseBrakePayload(ctx context.Context, sel ast.SelectionSet, obj *ReleaseBrakePayload) graphql.Marshaler {
@@ -46041,6 +53867,187 @@ func (ec *executionContext) _ReleaseBrakePayload(ctx context.Context, sel ast.Se
 			}
 		case "revision":
 			out.Values[i] = ec._ReleaseBrakePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var releaseSpecImplementors = []string{"ReleaseSpec"}
+
+func (ec *executionContext) _ReleaseSpec(ctx context.Context, sel ast.SelectionSet, obj *muster.DeployServiceInput) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, releaseSpecImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ReleaseSpec")
+		case "image":
+			out.Values[i] = ec._ReleaseSpec_image(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "cpuLimit":
+			out.Values[i] = ec._ReleaseSpec_cpuLimit(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "memLimitMb":
+			out.Values[i] = ec._ReleaseSpec_memLimitMb(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "diskLimitMb":
+			out.Values[i] = ec._ReleaseSpec_diskLimitMb(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumes":
+			out.Values[i] = ec._ReleaseSpec_volumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "capabilities":
+			out.Values[i] = ec._ReleaseSpec_capabilities(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "labels":
+			out.Values[i] = ec._ReleaseSpec_labels(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "nodeId":
+			out.Values[i] = ec._ReleaseSpec_nodeId(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "nodeSelector":
+			out.Values[i] = ec._ReleaseSpec_nodeSelector(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "deployUrl":
+			out.Values[i] = ec._ReleaseSpec_deployUrl(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "sha256":
+			out.Values[i] = ec._ReleaseSpec_sha256(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "command":
+			out.Values[i] = ec._ReleaseSpec_command(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "user":
+			out.Values[i] = ec._ReleaseSpec_user(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "dir":
+			out.Values[i] = ec._ReleaseSpec_dir(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "stopSignal":
+			out.Values[i] = ec._ReleaseSpec_stopSignal(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "port":
+			out.Values[i] = ec._ReleaseSpec_port(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "publish":
+			out.Values[i] = ec._ReleaseSpec_publish(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "checks":
+			out.Values[i] = ec._ReleaseSpec_checks(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "restart":
+			out.Values[i] = ec._ReleaseSpec_restart(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "registerWhenStable":
+			out.Values[i] = ec._ReleaseSpec_registerWhenStable(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "requireReachable":
+			out.Values[i] = ec._ReleaseSpec_requireReachable(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "stableFor":
+			out.Values[i] = ec._ReleaseSpec_stableFor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "drainFor":
+			out.Values[i] = ec._ReleaseSpec_drainFor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var removeAppPayloadImplementors = []string{"RemoveAppPayload"}
+
+func (ec *executionContext) _RemoveAppPayload(ctx context.Context, sel ast.SelectionSet, obj *RemoveAppPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, removeAppPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RemoveAppPayload")
+		case "app":
+			out.Values[i] = ec._RemoveAppPayload_app(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RemoveAppPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -46256,6 +54263,54 @@ func (ec *executionContext) _RenewCertificatePayload(ctx context.Context, sel as
 	return out
 }
 
+var replicaImplementors = []string{"Replica"}
+
+func (ec *executionContext) _Replica(ctx context.Context, sel ast.SelectionSet, obj *muster.Replica) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, replicaImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Replica")
+		case "appId":
+			out.Values[i] = ec._Replica_appId(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "release":
+			out.Values[i] = ec._Replica_release(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "number":
+			out.Values[i] = ec._Replica_number(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "serving":
+			out.Values[i] = ec._Replica_serving(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var reportCheckPayloadImplementors = []string{"ReportCheckPayload"}
 
 func (ec *executionContext) _ReportCheckPayload(ctx context.Context, sel ast.SelectionSet, obj *ReportCheckPayload) graphql.Marshaler {
@@ -46307,6 +54362,54 @@ func (ec *executionContext) _ReportInstancesPayload(ctx context.Context, sel ast
 			}
 		case "revision":
 			out.Values[i] = ec._ReportInstancesPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var restartAppPayloadImplementors = []string{"RestartAppPayload"}
+
+func (ec *executionContext) _RestartAppPayload(ctx context.Context, sel ast.SelectionSet, obj *RestartAppPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, restartAppPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RestartAppPayload")
+		case "app":
+			out.Values[i] = ec._RestartAppPayload_app(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "release":
+			out.Values[i] = ec._RestartAppPayload_release(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "changes":
+			out.Values[i] = ec._RestartAppPayload_changes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RestartAppPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -46461,6 +54564,44 @@ func (ec *executionContext) _RestartServicePayload(ctx context.Context, sel ast.
 	return out
 }
 
+var resumeRolloutPayloadImplementors = []string{"ResumeRolloutPayload"}
+
+func (ec *executionContext) _ResumeRolloutPayload(ctx context.Context, sel ast.SelectionSet, obj *ResumeRolloutPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, resumeRolloutPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ResumeRolloutPayload")
+		case "app":
+			out.Values[i] = ec._ResumeRolloutPayload_app(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._ResumeRolloutPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var revokeAccessKeyPayloadImplementors = []string{"RevokeAccessKeyPayload"}
 
 func (ec *executionContext) _RevokeAccessKeyPayload(ctx context.Context, sel ast.SelectionSet, obj *RevokeAccessKeyPayload) graphql.Marshaler {
@@ -46517,6 +54658,97 @@ func (ec *executionContext) _RevokeJoinTokenPayload(ctx context.Context, sel ast
 			}
 		case "revision":
 			out.Values[i] = ec._RevokeJoinTokenPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var rollbackAppPayloadImplementors = []string{"RollbackAppPayload"}
+
+func (ec *executionContext) _RollbackAppPayload(ctx context.Context, sel ast.SelectionSet, obj *RollbackAppPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, rollbackAppPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RollbackAppPayload")
+		case "app":
+			out.Values[i] = ec._RollbackAppPayload_app(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "release":
+			out.Values[i] = ec._RollbackAppPayload_release(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "changes":
+			out.Values[i] = ec._RollbackAppPayload_changes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RollbackAppPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var rolloutImplementors = []string{"Rollout"}
+
+func (ec *executionContext) _Rollout(ctx context.Context, sel ast.SelectionSet, obj *muster.Rollout) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, rolloutImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Rollout")
+		case "surge":
+			out.Values[i] = ec._Rollout_surge(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "unavailable":
+			out.Values[i] = ec._Rollout_unavailable(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "deadline":
+			out.Values[i] = ec._Rollout_deadline(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -46598,6 +54830,44 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload(ctx context.Conte
 			}
 		case "revision":
 			out.Values[i] = ec._RotateCertificateAuthorityPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var scaleAppPayloadImplementors = []string{"ScaleAppPayload"}
+
+func (ec *executionContext) _ScaleAppPayload(ctx context.Context, sel ast.SelectionSet, obj *ScaleAppPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, scaleAppPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ScaleAppPayload")
+		case "app":
+			out.Values[i] = ec._ScaleAppPayload_app(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._ScaleAppPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -46941,6 +55211,11 @@ func (ec *executionContext) _Service(ctx context.Context, sel ast.SelectionSet, 
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
+		case "replica":
+			out.Values[i] = ec._Service_replica(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -47066,6 +55341,16 @@ func (ec *executionContext) _ServiceAssignment(ctx context.Context, sel ast.Sele
 			}
 		case "stopSignal":
 			out.Values[i] = ec._ServiceAssignment_stopSignal(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "sharedPort":
+			out.Values[i] = ec._ServiceAssignment_sharedPort(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "standby":
+			out.Values[i] = ec._ServiceAssignment_standby(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -47260,6 +55545,44 @@ func (ec *executionContext) _ServiceEdge(ctx context.Context, sel ast.SelectionS
 	return out
 }
 
+var startAppPayloadImplementors = []string{"StartAppPayload"}
+
+func (ec *executionContext) _StartAppPayload(ctx context.Context, sel ast.SelectionSet, obj *StartAppPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, startAppPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("StartAppPayload")
+		case "app":
+			out.Values[i] = ec._StartAppPayload_app(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._StartAppPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var startInstancePayloadImplementors = []string{"StartInstancePayload"}
 
 func (ec *executionContext) _StartInstancePayload(ctx context.Context, sel ast.SelectionSet, obj *StartInstancePayload) graphql.Marshaler {
@@ -47354,6 +55677,44 @@ func (ec *executionContext) _StatusCount(ctx context.Context, sel ast.SelectionS
 			}
 		case "count":
 			out.Values[i] = ec._StatusCount_count(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var stopAppPayloadImplementors = []string{"StopAppPayload"}
+
+func (ec *executionContext) _StopAppPayload(ctx context.Context, sel ast.SelectionSet, obj *StopAppPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, stopAppPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("StopAppPayload")
+		case "app":
+			out.Values[i] = ec._StopAppPayload_app(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._StopAppPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -47471,6 +55832,8 @@ func (ec *executionContext) _Subscription(ctx context.Context, sel ast.Selection
 		return ec._Subscription_instanceChanges(ctx, fields[0])
 	case "serviceChanges":
 		return ec._Subscription_serviceChanges(ctx, fields[0])
+	case "appChanges":
+		return ec._Subscription_appChanges(ctx, fields[0])
 	case "registrationChanges":
 		return ec._Subscription_registrationChanges(ctx, fields[0])
 	case "instanceLogs":
@@ -48297,6 +56660,53 @@ func (ec *executionContext) unmarshalNAnswerAgentRequestInput2githubᚗcomᚋmus
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) marshalNApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx context.Context, sel ast.SelectionSet, v *muster.App) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "App!")
+		return graphql.Null
+	}
+	return ec._App(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNAppEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.AppEdge) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNAppEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppEdge(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNAppEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppEdge(ctx context.Context, sel ast.SelectionSet, v *muster.AppEdge) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "AppEdge!")
+		return graphql.Null
+	}
+	return ec._AppEdge(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNAppStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppStatus(ctx context.Context, v any) (muster.AppStatus, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.AppStatus(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNAppStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppStatus(ctx context.Context, sel ast.SelectionSet, v muster.AppStatus) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "AppStatus!")
+	}
+	return res
+}
+
 func (ec *executionContext) marshalNAssignment2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAssignmentᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Assignment) graphql.Marshaler {
 	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
 		fc := graphql.GetFieldContext(ctx)
@@ -48662,6 +57072,11 @@ func (ec *executionContext) marshalNDegradedReason2ᚕgithubᚗcomᚋmusterᚑcl
 	return ret
 }
 
+func (ec *executionContext) unmarshalNDeployAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐDeployAppInput(ctx context.Context, v any) (muster.DeployAppInput, error) {
+	res, err := ec.unmarshalInputDeployAppInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNDeployServiceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐDeployServiceInput(ctx context.Context, v any) (muster.DeployServiceInput, error) {
 	res, err := ec.unmarshalInputDeployServiceInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -48700,6 +57115,24 @@ func (ec *executionContext) unmarshalNDuration2timeᚐDuration(ctx context.Conte
 func (ec *executionContext) marshalNDuration2timeᚐDuration(ctx context.Context, sel ast.SelectionSet, v time.Duration) graphql.Marshaler {
 	_ = sel
 	res := scalar.MarshalDuration(v)
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "Duration!")
+	}
+	return res
+}
+
+func (ec *executionContext) unmarshalNDuration2ᚖtimeᚐDuration(ctx context.Context, v any) (*time.Duration, error) {
+	res, err := scalar.UnmarshalDuration(v)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNDuration2ᚖtimeᚐDuration(ctx context.Context, sel ast.SelectionSet, v *time.Duration) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Duration!")
+		return graphql.Null
+	}
+	_ = sel
+	res := scalar.MarshalDuration(*v)
 	if res == graphql.Null {
 		graphql.AddInvalidNullFromMarshaler(ctx, "Duration!")
 	}
@@ -48760,6 +57193,50 @@ func (ec *executionContext) marshalNFeedFinding2ᚖgithubᚗcomᚋmusterᚑcloud
 	return ec._FeedFinding(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalNFieldChange2githubᚗcomᚋmusterᚑcloudᚋmusterᚐFieldChange(ctx context.Context, sel ast.SelectionSet, v muster.FieldChange) graphql.Marshaler {
+	return ec._FieldChange(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNFieldChange2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐFieldChangeᚄ(ctx context.Context, sel ast.SelectionSet, v []muster.FieldChange) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNFieldChange2githubᚗcomᚋmusterᚑcloudᚋmusterᚐFieldChange(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNFieldChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐFieldChangeᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.FieldChange) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNFieldChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐFieldChange(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNFieldChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐFieldChange(ctx context.Context, sel ast.SelectionSet, v *muster.FieldChange) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "FieldChange!")
+		return graphql.Null
+	}
+	return ec._FieldChange(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalNFloat2float64(ctx context.Context, v any) (float64, error) {
 	res, err := graphql.UnmarshalFloatContext(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -48797,6 +57274,21 @@ func (ec *executionContext) marshalNHealthStatus2githubᚗcomᚋmusterᚑcloud�
 func (ec *executionContext) unmarshalNHeartbeatInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐHeartbeatInput(ctx context.Context, v any) (muster.HeartbeatInput, error) {
 	res, err := ec.unmarshalInputHeartbeatInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx context.Context, v any) (muster.AppID, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.AppID(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx context.Context, sel ast.SelectionSet, v muster.AppID) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "ID!")
+	}
+	return res
 }
 
 func (ec *executionContext) unmarshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceID(ctx context.Context, v any) (muster.InstanceID, error) {
@@ -49385,6 +57877,11 @@ func (ec *executionContext) marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋ
 	return ec._PageInfo(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalNPauseRolloutInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPauseRolloutInput(ctx context.Context, v any) (PauseRolloutInput, error) {
+	res, err := ec.unmarshalInputPauseRolloutInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) marshalNPeer2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPeerᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Peer) graphql.Marshaler {
 	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
 		fc := graphql.GetFieldContext(ctx)
@@ -49407,6 +57904,41 @@ func (ec *executionContext) marshalNPeer2ᚖgithubᚗcomᚋmusterᚑcloudᚋmust
 		return graphql.Null
 	}
 	return ec._Peer(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNPlacement2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPlacement(ctx context.Context, sel ast.SelectionSet, v muster.Placement) graphql.Marshaler {
+	return ec._Placement(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNPlacement2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPlacementᚄ(ctx context.Context, sel ast.SelectionSet, v []muster.Placement) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNPlacement2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPlacement(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalNPlacementAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPlacementAction(ctx context.Context, v any) (muster.PlacementAction, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.PlacementAction(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNPlacementAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPlacementAction(ctx context.Context, sel ast.SelectionSet, v muster.PlacementAction) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "PlacementAction!")
+	}
+	return res
 }
 
 func (ec *executionContext) unmarshalNPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPortProtocol(ctx context.Context, v any) (muster.PortProtocol, error) {
@@ -49509,8 +58041,56 @@ func (ec *executionContext) marshalNRegistryLogin2ᚖgithubᚗcomᚋmusterᚑclo
 	return ec._RegistryLogin(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalNRelease2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐReleaseᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Release) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNRelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRelease(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNRelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRelease(ctx context.Context, sel ast.SelectionSet, v *muster.Release) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Release!")
+		return graphql.Null
+	}
+	return ec._Release(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalNReleaseBrakeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReleaseBrakeInput(ctx context.Context, v any) (ReleaseBrakeInput, error) {
 	res, err := ec.unmarshalInputReleaseBrakeInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNReleaseSpec2githubᚗcomᚋmusterᚑcloudᚋmusterᚐDeployServiceInput(ctx context.Context, sel ast.SelectionSet, v muster.DeployServiceInput) graphql.Marshaler {
+	return ec._ReleaseSpec(ctx, sel, &v)
+}
+
+func (ec *executionContext) unmarshalNReleaseStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐReleaseStatus(ctx context.Context, v any) (muster.ReleaseStatus, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.ReleaseStatus(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNReleaseStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐReleaseStatus(ctx context.Context, sel ast.SelectionSet, v muster.ReleaseStatus) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "ReleaseStatus!")
+	}
+	return res
+}
+
+func (ec *executionContext) unmarshalNRemoveAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAppInput(ctx context.Context, v any) (RemoveAppInput, error) {
+	res, err := ec.unmarshalInputRemoveAppInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
@@ -49549,6 +58129,11 @@ func (ec *executionContext) unmarshalNReportInstancesInput2githubᚗcomᚋmuster
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNRestartAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRestartAppInput(ctx context.Context, v any) (muster.RestartAppInput, error) {
+	res, err := ec.unmarshalInputRestartAppInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNRestartInstanceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestartInstanceInput(ctx context.Context, v any) (RestartInstanceInput, error) {
 	res, err := ec.unmarshalInputRestartInstanceInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -49556,6 +58141,14 @@ func (ec *executionContext) unmarshalNRestartInstanceInput2githubᚗcomᚋmuster
 
 func (ec *executionContext) marshalNRestartPolicy2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRestartPolicy(ctx context.Context, sel ast.SelectionSet, v muster.RestartPolicy) graphql.Marshaler {
 	return ec._RestartPolicy(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNRestartPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRestartPolicy(ctx context.Context, sel ast.SelectionSet, v *muster.RestartPolicy) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "RestartPolicy!")
+		return graphql.Null
+	}
+	return ec._RestartPolicy(ctx, sel, v)
 }
 
 func (ec *executionContext) unmarshalNRestartServiceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestartServiceInput(ctx context.Context, v any) (RestartServiceInput, error) {
@@ -49576,6 +58169,11 @@ func (ec *executionContext) marshalNRestartWhen2githubᚗcomᚋmusterᚑcloudᚋ
 		graphql.AddInvalidNullFromMarshaler(ctx, "RestartWhen!")
 	}
 	return res
+}
+
+func (ec *executionContext) unmarshalNResumeRolloutInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐResumeRolloutInput(ctx context.Context, v any) (ResumeRolloutInput, error) {
+	res, err := ec.unmarshalInputResumeRolloutInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) unmarshalNRevokeAccessKeyInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRevokeAccessKeyInput(ctx context.Context, v any) (RevokeAccessKeyInput, error) {
@@ -49603,6 +58201,15 @@ func (ec *executionContext) marshalNRole2githubᚗcomᚋmusterᚑcloudᚋmuster�
 	return res
 }
 
+func (ec *executionContext) unmarshalNRollbackAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRollbackAppInput(ctx context.Context, v any) (muster.RollbackAppInput, error) {
+	res, err := ec.unmarshalInputRollbackAppInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNRollout2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRollout(ctx context.Context, sel ast.SelectionSet, v muster.Rollout) graphql.Marshaler {
+	return ec._Rollout(ctx, sel, &v)
+}
+
 func (ec *executionContext) unmarshalNRotateAccessKeyInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRotateAccessKeyInput(ctx context.Context, v any) (RotateAccessKeyInput, error) {
 	res, err := ec.unmarshalInputRotateAccessKeyInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -49611,6 +58218,27 @@ func (ec *executionContext) unmarshalNRotateAccessKeyInput2githubᚗcomᚋmuster
 func (ec *executionContext) unmarshalNRotateCertificateAuthorityInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRotateCertificateAuthorityInput(ctx context.Context, v any) (RotateCertificateAuthorityInput, error) {
 	res, err := ec.unmarshalInputRotateCertificateAuthorityInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNScaleAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐScaleAppInput(ctx context.Context, v any) (muster.ScaleAppInput, error) {
+	res, err := ec.unmarshalInputScaleAppInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNService2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐServiceᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Service) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNService2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐService(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
 }
 
 func (ec *executionContext) marshalNService2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐService(ctx context.Context, sel ast.SelectionSet, v *muster.Service) graphql.Marshaler {
@@ -49704,6 +58332,11 @@ func (ec *executionContext) marshalNServiceStatus2githubᚗcomᚋmusterᚑcloud�
 	return res
 }
 
+func (ec *executionContext) unmarshalNStartAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartAppInput(ctx context.Context, v any) (StartAppInput, error) {
+	res, err := ec.unmarshalInputStartAppInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNStartInstanceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartInstanceInput(ctx context.Context, v any) (StartInstanceInput, error) {
 	res, err := ec.unmarshalInputStartInstanceInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -49736,6 +58369,11 @@ func (ec *executionContext) marshalNStatusCount2ᚖgithubᚗcomᚋmusterᚑcloud
 		return graphql.Null
 	}
 	return ec._StatusCount(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNStopAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStopAppInput(ctx context.Context, v any) (StopAppInput, error) {
+	res, err := ec.unmarshalInputStopAppInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) unmarshalNStopInstanceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStopInstanceInput(ctx context.Context, v any) (StopInstanceInput, error) {
@@ -50090,6 +58728,78 @@ func (ec *executionContext) marshalOAnswerAgentRequestPayload2ᚖgithubᚗcomᚋ
 	return ec._AnswerAgentRequestPayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx context.Context, sel ast.SelectionSet, v *muster.App) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._App(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOAppChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐEvent(ctx context.Context, sel ast.SelectionSet, v *muster.Event) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AppChange(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppConnection(ctx context.Context, sel ast.SelectionSet, v *muster.AppConnection) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AppConnection(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalOAppFilter2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppFilter(ctx context.Context, v any) (*muster.AppFilter, error) {
+	if v == nil {
+		return nil, nil
+	}
+	res, err := ec.unmarshalInputAppFilter(ctx, v)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalOAppPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppPlan(ctx context.Context, sel ast.SelectionSet, v *muster.AppPlan) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AppPlan(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalOAppStatus2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppStatusᚄ(ctx context.Context, v any) ([]muster.AppStatus, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]muster.AppStatus, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNAppStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppStatus(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
+func (ec *executionContext) marshalOAppStatus2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppStatusᚄ(ctx context.Context, sel ast.SelectionSet, v []muster.AppStatus) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNAppStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppStatus(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
 func (ec *executionContext) marshalOAssignments2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAssignments(ctx context.Context, sel ast.SelectionSet, v *muster.Assignments) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -50363,6 +59073,13 @@ func (ec *executionContext) marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmu
 	return res
 }
 
+func (ec *executionContext) marshalODeployAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐDeployAppPayload(ctx context.Context, sel ast.SelectionSet, v *DeployAppPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._DeployAppPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalODeployServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐDeployServicePayload(ctx context.Context, sel ast.SelectionSet, v *DeployServicePayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -50492,6 +59209,25 @@ func (ec *executionContext) marshalOID2string(ctx context.Context, sel ast.Selec
 	_ = sel
 	_ = ctx
 	res := graphql.MarshalID(v)
+	return res
+}
+
+func (ec *executionContext) unmarshalOID2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx context.Context, v any) (*muster.AppID, error) {
+	if v == nil {
+		return nil, nil
+	}
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.AppID(tmp)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalOID2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx context.Context, sel ast.SelectionSet, v *muster.AppID) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	_ = sel
+	_ = ctx
+	res := graphql.MarshalString(string(*v))
 	return res
 }
 
@@ -51010,6 +59746,13 @@ func (ec *executionContext) marshalOOCIImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋ
 	return ec._OCIImage(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOPauseRolloutPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPauseRolloutPayload(ctx context.Context, sel ast.SelectionSet, v *PauseRolloutPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._PauseRolloutPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOPeerChanges2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPeerChanges(ctx context.Context, sel ast.SelectionSet, v *muster.PeerChanges) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -51171,11 +59914,25 @@ func (ec *executionContext) marshalORegistryLogin2ᚖgithubᚗcomᚋmusterᚑclo
 	return ec._RegistryLogin(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalORelease2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRelease(ctx context.Context, sel ast.SelectionSet, v *muster.Release) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Release(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOReleaseBrakePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReleaseBrakePayload(ctx context.Context, sel ast.SelectionSet, v *ReleaseBrakePayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
 	}
 	return ec._ReleaseBrakePayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalORemoveAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAppPayload(ctx context.Context, sel ast.SelectionSet, v *RemoveAppPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RemoveAppPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalORemoveImagePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveImagePayload(ctx context.Context, sel ast.SelectionSet, v *RemoveImagePayload) graphql.Marshaler {
@@ -51213,6 +59970,13 @@ func (ec *executionContext) marshalORenewCertificatePayload2ᚖgithubᚗcomᚋmu
 	return ec._RenewCertificatePayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOReplica2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐReplica(ctx context.Context, sel ast.SelectionSet, v *muster.Replica) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Replica(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOReportCheckPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReportCheckPayload(ctx context.Context, sel ast.SelectionSet, v *ReportCheckPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -51225,6 +59989,13 @@ func (ec *executionContext) marshalOReportInstancesPayload2ᚖgithubᚗcomᚋmus
 		return graphql.Null
 	}
 	return ec._ReportInstancesPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalORestartAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestartAppPayload(ctx context.Context, sel ast.SelectionSet, v *RestartAppPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RestartAppPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalORestartInstancePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestartInstancePayload(ctx context.Context, sel ast.SelectionSet, v *RestartInstancePayload) graphql.Marshaler {
@@ -51262,6 +60033,13 @@ func (ec *executionContext) marshalORestartWhen2githubᚗcomᚋmusterᚑcloudᚋ
 	return res
 }
 
+func (ec *executionContext) marshalOResumeRolloutPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐResumeRolloutPayload(ctx context.Context, sel ast.SelectionSet, v *ResumeRolloutPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ResumeRolloutPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalORevokeAccessKeyPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRevokeAccessKeyPayload(ctx context.Context, sel ast.SelectionSet, v *RevokeAccessKeyPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -51276,6 +60054,13 @@ func (ec *executionContext) marshalORevokeJoinTokenPayload2ᚖgithubᚗcomᚋmus
 	return ec._RevokeJoinTokenPayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalORollbackAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRollbackAppPayload(ctx context.Context, sel ast.SelectionSet, v *RollbackAppPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RollbackAppPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalORotateAccessKeyPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRotateAccessKeyPayload(ctx context.Context, sel ast.SelectionSet, v *RotateAccessKeyPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -51288,6 +60073,13 @@ func (ec *executionContext) marshalORotateCertificateAuthorityPayload2ᚖgithub�
 		return graphql.Null
 	}
 	return ec._RotateCertificateAuthorityPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOScaleAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScaleAppPayload(ctx context.Context, sel ast.SelectionSet, v *ScaleAppPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ScaleAppPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOServerInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐServerInfo(ctx context.Context, sel ast.SelectionSet, v *muster.ServerInfo) graphql.Marshaler {
@@ -51415,6 +60207,13 @@ func (ec *executionContext) marshalOServiceStatus2ᚕgithubᚗcomᚋmusterᚑclo
 	return ret
 }
 
+func (ec *executionContext) marshalOStartAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartAppPayload(ctx context.Context, sel ast.SelectionSet, v *StartAppPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._StartAppPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOStartInstancePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartInstancePayload(ctx context.Context, sel ast.SelectionSet, v *StartInstancePayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -51427,6 +60226,13 @@ func (ec *executionContext) marshalOStartServicePayload2ᚖgithubᚗcomᚋmuster
 		return graphql.Null
 	}
 	return ec._StartServicePayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOStopAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStopAppPayload(ctx context.Context, sel ast.SelectionSet, v *StopAppPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._StopAppPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOStopInstancePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStopInstancePayload(ctx context.Context, sel ast.SelectionSet, v *StopInstancePayload) graphql.Marshaler {

@@ -80,6 +80,18 @@ type CreateSignInPayload struct {
 	ExpiresAt time.Time `json:"expiresAt"`
 }
 
+// The result of `deployApp`.
+type DeployAppPayload struct {
+	// The app.
+	App *muster.App `json:"app,omitempty"`
+	// The release to roll out, which may be the one that runs already.
+	Release *muster.Release `json:"release,omitempty"`
+	// The changed settings; empty for a repeated request.
+	Changes []*muster.FieldChange `json:"changes"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `deployService`.
 type DeployServicePayload struct {
 	// The service.
@@ -168,6 +180,20 @@ type LogoutRegistryPayload struct {
 // Write operations.
 type Mutation struct{}
 
+// The input of `pauseRollout`.
+type PauseRolloutInput struct {
+	// The id of the app, its name in the project `main`, or `PROJECT/NAME`.
+	ID string `json:"id"`
+}
+
+// The result of `pauseRollout`.
+type PauseRolloutPayload struct {
+	// The app.
+	App *muster.App `json:"app,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `pullImage`.
 type PullImagePayload struct {
 	// The progress of the pull.
@@ -217,6 +243,20 @@ type ReleaseBrakeInput struct {
 type ReleaseBrakePayload struct {
 	// The brake.
 	Brake *muster.Condition `json:"brake,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `removeApp`.
+type RemoveAppInput struct {
+	// The id of the app, its name in the project `main`, or `PROJECT/NAME`.
+	ID string `json:"id"`
+}
+
+// The result of `removeApp`.
+type RemoveAppPayload struct {
+	// The app.
+	App *muster.App `json:"app,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -293,6 +333,18 @@ type ReportInstancesPayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `restartApp`.
+type RestartAppPayload struct {
+	// The app.
+	App *muster.App `json:"app,omitempty"`
+	// The release to roll out, which may be the one that runs already.
+	Release *muster.Release `json:"release,omitempty"`
+	// The changed settings; empty for a repeated request.
+	Changes []*muster.FieldChange `json:"changes"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The instance to restart.
 type RestartInstanceInput struct {
 	// The id or name of the instance.
@@ -321,6 +373,20 @@ type RestartServicePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The input of `resumeRollout`.
+type ResumeRolloutInput struct {
+	// The id of the app, its name in the project `main`, or `PROJECT/NAME`.
+	ID string `json:"id"`
+}
+
+// The result of `resumeRollout`.
+type ResumeRolloutPayload struct {
+	// The app.
+	App *muster.App `json:"app,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The access key to revoke.
 type RevokeAccessKeyInput struct {
 	// The id or name of the key.
@@ -345,6 +411,18 @@ type RevokeJoinTokenInput struct {
 type RevokeJoinTokenPayload struct {
 	// The last state of the join token.
 	JoinToken *muster.JoinToken `json:"joinToken,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The result of `rollbackApp`.
+type RollbackAppPayload struct {
+	// The app.
+	App *muster.App `json:"app,omitempty"`
+	// The release to roll out, which may be the one that runs already.
+	Release *muster.Release `json:"release,omitempty"`
+	// The changed settings; empty for a repeated request.
+	Changes []*muster.FieldChange `json:"changes"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -382,6 +460,28 @@ type RotateCertificateAuthorityPayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `scaleApp`.
+type ScaleAppPayload struct {
+	// The app.
+	App *muster.App `json:"app,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `startApp`.
+type StartAppInput struct {
+	// The id of the app, its name in the project `main`, or `PROJECT/NAME`.
+	ID string `json:"id"`
+}
+
+// The result of `startApp`.
+type StartAppPayload struct {
+	// The app.
+	App *muster.App `json:"app,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The instance to start.
 type StartInstanceInput struct {
 	// The id or name of the instance.
@@ -406,6 +506,20 @@ type StartServiceInput struct {
 type StartServicePayload struct {
 	// The service.
 	Service *muster.Service `json:"service,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `stopApp`.
+type StopAppInput struct {
+	// The id of the app, its name in the project `main`, or `PROJECT/NAME`.
+	ID string `json:"id"`
+}
+
+// The result of `stopApp`.
+type StopAppPayload struct {
+	// The app.
+	App *muster.App `json:"app,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }

@@ -130,6 +130,7 @@ func (f *fixture) Registration() generated.RegistrationResolver { return nil }
 func (f *fixture) AccessKey() generated.AccessKeyResolver       { return nil }
 func (f *fixture) JoinToken() generated.JoinTokenResolver       { return nil }
 func (f *fixture) Volume() generated.VolumeResolver             { return nil }
+func (f *fixture) App() generated.AppResolver                   { return nil }
 func (f *fixture) Image() generated.ImageResolver               { return nil }
 func (f *fixture) Node() generated.NodeResolver                 { return nodes{f: f} }
 func (f *fixture) Query() generated.QueryResolver               { return queries{f: f} }

@@ -28,7 +28,7 @@ var house = []layer{
 	{"local", []string{"."}, "how programs find the server of their machine: the commands write it and read it, and neither needs the other's code"},
 	{"registry/images", []string{".", "archive", "internal/replace", "internal/oci"}, "a leaf like the others, on the format that it keeps"},
 	{"registry/internal/state", []string{"."}, "the state in memory knows no rules: package registry decides what is written"},
-	{"registry", []string{".", "registry/internal/state", "registry/watch", "registry/scheduler", "registry/liveness", "registry/auth", "internal/naming", "internal/imageref"}, "the use cases know their parts, but no technology: what they need is an interface of their own"},
+	{"registry", []string{".", "registry/internal/state", "registry/internal/rollout", "registry/watch", "registry/scheduler", "registry/liveness", "registry/auth", "internal/naming", "internal/imageref"}, "the use cases know their parts, but no technology: what they need is an interface of their own"},
 	{"registry/auth", []string{"."}, "what both ends of a connection spell the same: the client and the agent use it too"},
 	{"registry/...", []string{"."}, "leaves never import each other: what two of them need is vocabulary, or the registry's to connect"},
 	{"registration", []string{".", "internal/textfile"}, "a protocol, usable without the registry"},

@@ -103,6 +103,9 @@ func IsInstanceID(text string) bool { return numbered("i-", text) }
 // IsServiceID reports whether a text has the form of a service's id.
 func IsServiceID(text string) bool { return numbered("svc-", text) }
 
+// IsAppID reports whether a text has the form of an app's id.
+func IsAppID(text string) bool { return numbered("app-", text) }
+
 // IsKeyID reports whether a text has the form of an access key's id.
 func IsKeyID(text string) bool { return numbered("k-", text) }
 

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"sync"
 	"time"
 
@@ -41,8 +40,8 @@ type Options struct {
 	Limits   archive.Limits
 	Reserve  int64 // bytes that an import leaves free on the disk; 0: DefaultReserve, 256 MiB
 	Parallel int   // imports at the same time; others wait; 0: DefaultParallel
-	// Architectures returns the architectures to import of an OCI image; nil: that of this program.
-	Architectures func() []string
+	// Cluster has the architectures to import of an OCI image; nil: that of this program.
+	Cluster interface{ Architectures() []string }
 	// Patience is the time without data after which the download of a layer fails; 0: 2 min.
 	Patience time.Duration
 }
@@ -68,9 +67,6 @@ func Open(o Options) (*Store, error) {
 	}
 	if o.Patience == 0 {
 		o.Patience = 2 * time.Minute
-	}
-	if o.Architectures == nil {
-		o.Architectures = func() []string { return []string{runtime.GOARCH} }
 	}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, muster.Errorf(muster.Invalid, "cannot create the image directory: %w", err)

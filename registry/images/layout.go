@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"strconv"
 
 	"github.com/klauspost/compress/zstd"
@@ -30,7 +31,11 @@ func (s *Store) importLayout(ctx context.Context, f *os.File) (*Archive, error) 
 	if err != nil {
 		return nil, s.failed(err)
 	}
-	img, err := layout.Image(ctx, s.o.Architectures())
+	architectures := []string{runtime.GOARCH}
+	if s.o.Cluster != nil {
+		architectures = s.o.Cluster.Architectures()
+	}
+	img, err := layout.Image(ctx, architectures)
 	if err != nil {
 		return nil, s.failed(err)
 	}

@@ -33,12 +33,19 @@ func TestStore_EachKindOfObject(t *testing.T) {
 	b.Entries = []*muster.Entry{{Key: "e", Owners: []string{}, RegisteredAt: at}}
 	b.Keys = []*muster.AccessKey{{ID: "k-1", CreatedAt: at, FormerUntil: &at, ExpiresAt: &at, RevokedAt: &at, LastUsedAt: &at}}
 	b.Tokens = []*muster.JoinToken{{ID: "t-1", Used: []muster.TokenUse{}, CreatedAt: at, ExpiresAt: at}}
+	b.Services[0].Replica = &muster.Replica{AppID: "app-1", Release: 1, Number: 2, Serving: true}
+	b.Apps = []*muster.App{{ID: "app-1", Requested: muster.RolloutSettings{Surge: new(0)}, CreatedAt: at, ProgressAt: at}}
+	b.Releases = []*muster.Release{{
+		ID: "app-1/1", CreatedAt: at, Env: muster.Map{"A": "b"}, EnvNames: []string{"A"}, BeforeDeploy: []string{},
+		Settings: muster.AppSettings{Checks: []muster.Check{}, Port: new(0)}, // empty is not absent
+	}}
 	commit(t, s, b)
 
 	got := load(t, s)
 	want := *got
 	want.Nodes, want.Instances, want.Services, want.Conditions = b.Nodes, b.Instances, b.Services, b.Conditions
 	want.Images, want.Entries, want.Keys, want.Tokens = b.Images, b.Entries, b.Keys, b.Tokens
+	want.Apps, want.Releases = b.Apps, b.Releases
 	if diff := cmp.Diff(&want, got); diff != "" {
 		t.Errorf("-written +loaded:\n%s", diff)
 	}
@@ -48,12 +55,13 @@ func TestStore_EachKindOfObject(t *testing.T) {
 
 	b = j.batch()
 	b.DeletedNodes, b.DeletedInstances, b.DeletedServices = []muster.NodeUID{node.UID}, []muster.InstanceID{instance.ID}, []muster.ServiceID{"svc-1"}
+	b.DeletedApps, b.DeletedReleases = []muster.AppID{"app-1"}, []string{"app-1/1"}
 	b.DeletedImages, b.DeletedEntries = []string{"debian"}, []string{"e"}
 	b.DeletedKeys, b.DeletedTokens = []muster.KeyID{"k-1"}, []muster.TokenID{"t-1"}
 	commit(t, s, b)
 	got = load(t, s)
 	left := len(got.Nodes) + len(got.Instances) + len(got.Services) + len(got.Images) + len(got.Entries) + len(got.Keys) + len(got.Tokens)
-	if left != 0 {
+	if left += len(got.Apps) + len(got.Releases); left != 0 {
 		t.Errorf("%d objects are left: %+v", left, got)
 	}
 }

@@ -14,6 +14,8 @@ func tables(s *muster.State, b *muster.Batch, c *muster.Change) []anyTable {
 		newTable(&s.Entries, b.Entries, b.DeletedEntries, &c.Entry, entryInUTC),
 		newTable(&s.Keys, b.Keys, b.DeletedKeys, &c.Key, keyInUTC),
 		newTable(&s.Tokens, b.Tokens, b.DeletedTokens, &c.Token, tokenInUTC),
+		newTable(&s.Apps, b.Apps, b.DeletedApps, &c.App, appInUTC),
+		newTable(&s.Releases, b.Releases, b.DeletedReleases, &c.Release, releaseInUTC),
 	}
 }
 
@@ -44,3 +46,7 @@ func keyInUTC(k *muster.AccessKey) {
 }
 
 func tokenInUTC(t *muster.JoinToken) { utc(&t.CreatedAt, &t.ExpiresAt) }
+
+func appInUTC(a *muster.App) { utc(&a.CreatedAt, &a.ProgressAt) }
+
+func releaseInUTC(r *muster.Release) { utc(&r.CreatedAt) }

@@ -104,6 +104,14 @@ func (c *Committer) Ready() error {
 // Snapshot returns the committed state.
 func (c *Committer) Snapshot() View { return View{txn: c.db.Load().Txn(false), read: c.read} }
 
+// Try runs a mutation on a copy of the committed state, and discards its changes.
+func (c *Committer) Try(m Mutation) error {
+	b := newBatch(c.db.Load().Snapshot(), Stamp(c.Now()), c.Hooks.LastSeen)
+	b.ports, b.freeShare = c.Ports, c.FreeShare
+	defer b.txn.Abort()
+	return b.Run(muster.Actor{}, m)
+}
+
 // CountRows has n count the rows that views read from now on. It must be called before Run.
 func (c *Committer) CountRows(n *atomic.Int64) { c.read = n }
 

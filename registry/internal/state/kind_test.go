@@ -79,6 +79,16 @@ func TestWrites_EachKindOfObject(t *testing.T) {
 			muster.Image{Name: "debian"},
 			(*state.Writes).Image, (*state.Writes).ForgetImage, state.View.Image,
 		},
+		"app": object[muster.AppID, muster.App]{
+			"app-1", "app-1",
+			muster.App{ID: "app-1", Name: "web"},
+			(*state.Writes).App, (*state.Writes).ForgetApp, state.View.App,
+		},
+		"release": object[string, muster.Release]{
+			"app-1/1", "app-1/1",
+			muster.Release{ID: "app-1/1", AppID: "app-1", Number: 1},
+			(*state.Writes).Release, (*state.Writes).ForgetRelease, state.View.ReleaseByID,
+		},
 		"entry": object[string, muster.Entry]{
 			"registration/e", "e",
 			muster.Entry{Key: "e", Owners: []string{muster.ManualOwner}},

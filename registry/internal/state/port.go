@@ -65,22 +65,27 @@ func (v View) PortHolder(node muster.NodeUID, p muster.Published) (found *muster
 	return found
 }
 
+// SharePort reports whether two services may have the same node port.
+func SharePort(a, b *muster.Service) bool {
+	return a.SharedPort() != "" && a.SharedPort() == b.SharedPort()
+}
+
 // PortTaken returns a placement constraint for an instance with these services. The constraint returns why a node is
 // unsuitable: another service has a port that one of these asks for. PortTaken returns nil when none asks for a port.
 func (v View) PortTaken(services []*muster.Service) func(*muster.Node) string {
-	var wanted []muster.Published
+	var wanted []*muster.Service
 	for _, s := range services {
 		if s != nil && s.Publish != nil && s.Publish.Port != 0 {
-			wanted = append(wanted, *s.Publish)
+			wanted = append(wanted, s)
 		}
 	}
 	if len(wanted) == 0 {
 		return nil
 	}
 	return func(n *muster.Node) string {
-		for _, p := range wanted {
-			if other := v.PortHolder(n.UID, p); other != nil {
-				return fmt.Sprintf("its port %d is that of the service %s", p.Port, other.ID)
+		for _, s := range wanted {
+			if other := v.PortHolder(n.UID, *s.Publish); other != nil && !SharePort(s, other) {
+				return fmt.Sprintf("its port %d is that of the service %s", s.Publish.Port, other.ID)
 			}
 		}
 		return ""

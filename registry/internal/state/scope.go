@@ -58,6 +58,8 @@ func (s Scope) SeesChange(v View, c *muster.Change) bool {
 		return false
 	case s.All():
 		return true
+	case c.App != nil, c.Release != nil:
+		return false
 	case c.Node != nil:
 		return s.SeesNode(c.Node)
 	case c.Instance != nil:

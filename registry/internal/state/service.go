@@ -33,6 +33,7 @@ func services() kind[muster.ServiceID, muster.Service] {
 				index(byInstance, func(s *muster.Service) muster.InstanceID { return s.InstanceID }, InstanceNumber),
 				index(byName, serviceName, text),
 				index(byUpload, uploadOf, optional),
+				index(byApp, appOf, optional),
 			}
 		},
 		sequence:  muster.ServiceSequence,

@@ -10,7 +10,9 @@ import (
 
 // kinds lists the kinds of objects in the state.
 func kinds() []anyKind {
-	return []anyKind{nodes(), instances(), services(), conditions(), images(), entries(), keys(), tokens()}
+	return []anyKind{
+		nodes(), instances(), services(), conditions(), images(), entries(), keys(), tokens(), apps(), releases(),
+	}
 }
 
 // anyKind is a kind whose types do not matter.

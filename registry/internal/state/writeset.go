@@ -31,6 +31,17 @@ func (f stepFunc) apply(b *Batch, _ muster.Actor) { f(b) }
 
 func (w *Writes) add(s step) { w.steps = append(w.steps, s) }
 
+// Empty reports whether the mutation has changed nothing so far.
+func (w *Writes) Empty() bool { return len(w.steps) == 0 }
+
+// Then runs another mutation in the same commit, which sees the changes so far. If that one fails, only its own changes
+// are left out.
+func (w *Writes) Then(m Mutation) { w.add(nested(m)) }
+
+type nested Mutation
+
+func (m nested) apply(b *Batch, actor muster.Actor) { _ = b.Run(actor, Mutation(m)) }
+
 // ReportMark identifies the newest report of a node that was applied.
 type ReportMark struct {
 	UID                   muster.NodeUID

@@ -1,0 +1,192 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
+)
+
+const appDeployLong = `Create an app, or update it without an outage. An app is a number of equal replicas,
+each a service in an instance of its own. APP is NAME, or PROJECT/NAME.
+
+What is not given stays as it was. --env and --remove-env change single variables. Other
+flags that may be repeated replace the earlier list. --reset returns a setting to its
+default.
+
+A change of what replicas run is a new release. Its rollout starts a new replica, waits
+until that has been healthy for --stable-for, sends it requests, and then drains and
+removes an old one. If a new replica fails, the app returns to the release before.
+
+An app with a port gets a TCP check, unless its image has a check, and an entry in the
+discovery feed with its name as service and its project as cluster. --check and
+--register replace these, with the keys that muster service deploy --help lists, or none.
+
+--file reads the whole specification from YAML, with the field names of DeployAppInput in
+the GraphQL schema; cpus, memory, disk and upload are written as for the flags. What the
+file lacks returns to its default, also replicas and variables. Flags override the file.`
+
+const appDeployExamples = `  muster deploy web --image acme/web:1.4 --replicas 3 --port 8080 --memory 256M --wait
+  muster deploy web --image acme/web:1.5 --before-deploy './manage migrate' --wait
+  muster deploy web --env MODE=live --remove-env DEBUG --plan
+  muster deploy shop/api --upload ./build --port 8080 --publish 80 -- ./api
+  muster deploy -f app.yaml --wait`
+
+func (a *app) deployCommand() *cobra.Command {
+	var d appFlags
+	c := &cobra.Command{
+		Use: "deploy [APP] [-- COMMAND...]", Short: "Create an app, or update it without an outage",
+		Long: appDeployLong, Example: appDeployExamples,
+		ValidArgsFunction: inOrder([]string{"APP"}, map[string]source{"APP": a.appNames}),
+		RunE: func(c *cobra.Command, args []string) error {
+			name, command, err := nameAndCommand(c, args)
+			if err != nil {
+				return err
+			}
+			in, err := d.input(a, c.Flags(), name, command)
+			if err != nil {
+				return err
+			}
+			api, err := a.connect()
+			if err != nil {
+				return err
+			}
+			return d.origin.explain(a.deployApp(c.Context(), api, &d, in))
+		},
+	}
+	d.declare(c.Flags())
+	return c
+}
+
+// deployApp prints the plan of a deployment, or carries it out.
+func (a *app) deployApp(ctx context.Context, api *client.Client, d *appFlags, in muster.DeployAppInput) error {
+	if err := a.completeApp(ctx, api, d, &in); err != nil {
+		return err
+	}
+	image := ""
+	if in.Image != nil {
+		image = *in.Image
+	}
+	plan, err := withImage(ctx, a, api, image, func() (*muster.AppPlan, error) { return api.PlanApp(ctx, in) })
+	if d.plan && err == nil {
+		return a.write(plan, func(w io.Writer) { a.printPlan(w, in.Name, plan) })
+	}
+	// With a key of the user's, the plan may refuse what has been deployed under that key already.
+	if err != nil && (d.plan || d.service.requestID == "") {
+		return err
+	}
+	deployed, err := api.DeployApp(ctx, in)
+	if err != nil {
+		return err
+	}
+	if plan != nil && !d.service.wait.wanted {
+		a.warnOfWaiting(plan)
+	}
+	return a.finishDeployment(ctx, api, deployed, d.service.wait)
+}
+
+// completeApp adds to an input what needs the server: the upload, a newer image, and the rest of the restart policy.
+func (a *app) completeApp(ctx context.Context, api *client.Client, d *appFlags, in *muster.DeployAppInput) error {
+	var current *client.Release
+	if !in.Replace && (d.changesRestart() || d.pull || d.service.upload != "") {
+		var err error
+		if current, err = targetRelease(ctx, api, muster.AppID(muster.AppPath(in.Project, in.Name))); err != nil {
+			return err
+		}
+	}
+	if err := d.restart(in, current); err != nil {
+		return err
+	}
+	if d.pull {
+		if in.Image == nil && current != nil {
+			in.Image = &current.Spec.Image
+		}
+		if in.Image == nil {
+			return usageError("--pull has no image to pull; give --image")
+		}
+		if _, err := a.pull(ctx, api, muster.PullImageInput{Reference: *in.Image}); err != nil {
+			return err
+		}
+	}
+	if d.service.upload == "" {
+		return nil
+	}
+	files := muster.DeployServiceInput{Name: in.Name, Command: in.Command}
+	if in.Command == nil && current != nil {
+		files.Command = current.Spec.Command
+	}
+	err := a.upload(ctx, api, d.service.upload, &files)
+	in.DeployURL = &files.DeployURL
+	return err
+}
+
+// targetRelease returns the release from which a deployment starts, or nil for a new app.
+func targetRelease(ctx context.Context, api *client.Client, id muster.AppID) (*client.Release, error) {
+	o, err := api.App(ctx, id)
+	if muster.CodeOf(err) == muster.NotFound {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	releases, err := api.AppReleases(ctx, o.ID)
+	return shownRelease(o, releases), err
+}
+
+// warnOfWaiting says which replicas have no room.
+func (a *app) warnOfWaiting(plan *muster.AppPlan) {
+	var waiting []muster.Placement
+	for _, p := range plan.Placements {
+		if p.Action == muster.WaitForRoom {
+			waiting = append(waiting, p)
+		}
+	}
+	switch len(waiting) {
+	case 0:
+	case 1:
+		a.say("%s waits for room: %s", waiting[0].Replica, oneLine(waiting[0].Reason))
+	default:
+		a.say("%d replicas wait for room: %s", len(waiting), oneLine(waiting[0].Reason))
+	}
+}
+
+func (a *app) printPlan(w io.Writer, name string, plan *muster.AppPlan) {
+	summary := "would keep its release"
+	switch {
+	case plan.Creates:
+		summary = "would be created"
+	case plan.Release != 0:
+		summary = "would get release " + strconv.Itoa(plan.Release)
+	case len(plan.Changes) == 0:
+		summary = "would not change"
+	}
+	_, _ = fmt.Fprintf(w, "%s %s\n", name, summary)
+	printChanges(w, plan.Changes)
+	if len(plan.Placements) == 0 {
+		return
+	}
+	_, _ = fmt.Fprintln(w)
+	t := &table{whole: []int{0, 1, 2, 3}}
+	t.add("REPLICA", "ACTION", "NODE", "REASON")
+	for _, p := range plan.Placements {
+		t.add(p.Replica, string(p.Action), string(p.Node), p.Reason)
+	}
+	t.print(w)
+}
+
+// printChanges prints one line for each setting that is added (+), removed (-) or changed (~).
+func printChanges(w io.Writer, changes []muster.FieldChange) {
+	for _, c := range changes {
+		text := fmt.Sprintf("~ %s: %s -> %s", c.Field, c.From, c.To)
+		if c.From == "" {
+			text = fmt.Sprintf("+ %s: %s", c.Field, c.To)
+		} else if c.To == "" {
+			text = fmt.Sprintf("- %s: %s", c.Field, c.From)
+		}
+		_, _ = fmt.Fprintf(w, "  %s\n", oneLine(text))
+	}
+}

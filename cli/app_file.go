@@ -1,0 +1,52 @@
+package cli
+
+import (
+	"cmp"
+	"io"
+	"maps"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/yamlfile"
+)
+
+// readAppFile reads the file of `muster deploy`, which is the whole specification. upload is the path of its files.
+func readAppFile(
+	stdin io.Reader, name string,
+) (in muster.DeployAppInput, upload string, file *yamlfile.File, err error) {
+	var content struct {
+		Name     string     `json:"name"`
+		Project  string     `json:"project"`
+		Replicas *int       `json:"replicas"`
+		Env      muster.Map `json:"env"`
+		Upload   string     `json:"upload"`
+		muster.AppSettings
+		muster.RolloutSettings
+		limitKeys
+	}
+	rules := inputFileRules()
+	maps.Copy(rules, map[string]yamlfile.Field{
+		"project": {Example: muster.DefaultProject}, "replicas": {Example: "3"}, "deadline": {Example: "5m"},
+	})
+	if file, err = decodeWithRules(stdin, name, &content, rules); err != nil {
+		return in, "", nil, err
+	}
+	s := &content.AppSettings
+	var cpu, memory, disk int
+	if err := content.onto(file, &cpu, &memory, &disk); err != nil {
+		return in, "", nil, err
+	}
+	for setting, limit := range map[**int]int{&s.CPULimit: cpu, &s.MemLimitMB: memory, &s.DiskLimitMB: disk} {
+		if limit != 0 {
+			*setting = &limit
+		}
+	}
+	completeExposure(s.Publish, s.Checks)
+	if s.Restart != nil { // the defaults of apps
+		s.Restart.When = cmp.Or(s.Restart.When, muster.RestartAlways)
+		s.Restart.Attempts = cmp.Or(s.Restart.Attempts, -1)
+	}
+	return muster.DeployAppInput{
+		Name: content.Name, Project: content.Project, Replicas: content.Replicas, Env: content.Env,
+		AppSettings: *s, RolloutSettings: content.RolloutSettings, Replace: true,
+	}, content.Upload, file, nil
+}

@@ -1,0 +1,124 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
+)
+
+const appLogsLong = `Print the output of all replicas of an app. Each line starts with the name of its replica.
+Logs have no times, so retained output comes replica by replica, and new output as it
+arrives. With --follow, this includes replicas that start later, until Ctrl-C.`
+
+func (a *app) appLogsCommand() *cobra.Command {
+	c := a.logsCommand("APP")
+	c.Short, c.Long = "Print the output of all replicas", appLogsLong
+	c.Example = "  muster app logs web -f --tail 20"
+	return c
+}
+
+// longestLine is the length in bytes after which a line is printed without waiting for its end.
+const longestLine = 64 << 10
+
+// mergedLogs prints the logs of several replicas line by line.
+type mergedLogs struct {
+	*app
+	api *client.Client
+	raw bool
+	mu  sync.Mutex // held while lines are printed
+}
+
+// appLogs prints the logs of an app's replicas until their ends, or with Follow until the app is gone or ctx ends.
+func (a *app) appLogs(ctx context.Context, api *client.Client, id muster.AppID, o client.LogOptions, raw bool) error {
+	if o.After != "" {
+		return usageError("--after is a place in one log; give it with the name of a replica")
+	}
+	m := &mergedLogs{app: a, api: api, raw: raw || !isTerminal(a.std.Out)}
+	readers, reading := errgroup.WithContext(ctx)
+	seen := map[muster.ServiceID]bool{}
+	for first := true; ; first = false {
+		services, err := api.AppServices(reading, id)
+		if err != nil && muster.CodeOf(err) != muster.Unavailable || err != nil && first {
+			if !first && muster.CodeOf(err) == muster.NotFound || reading.Err() != nil {
+				err = nil
+			}
+			return ignoreCancel(errors.Join(err, readers.Wait()))
+		}
+		for _, s := range services {
+			if !o.Follow {
+				err = errors.Join(err, m.read(ctx, s, o))
+			} else if o := o; !seen[s.ID] {
+				seen[s.ID] = true
+				readers.Go(func() error { return m.read(reading, s, o) })
+			}
+		}
+		if !o.Follow {
+			return ignoreCancel(err)
+		}
+		o.Tail = nil // all output of a later replica is new
+		select {
+		case <-reading.Done():
+		case <-time.After(appPoll / 2):
+		}
+	}
+}
+
+func ignoreCancel(err error) error {
+	if errors.Is(err, context.Canceled) {
+		return nil
+	}
+	return err
+}
+
+// read prints the log of one replica. A replica that was removed meanwhile is no error.
+func (m *mergedLogs) read(ctx context.Context, s *client.Service, o client.LogOptions) error {
+	rest := ""
+	err := m.api.ServiceLogs(ctx, s.ID, o, func(p muster.LogPiece) error {
+		text := rest + p.Text
+		end := strings.LastIndexByte(text, '\n') + 1
+		if len(text)-end > longestLine {
+			end = len(text)
+		}
+		rest = text[end:]
+		return m.print(s, text[:end])
+	})
+	if muster.CodeOf(err) == muster.NotFound {
+		err = nil
+	}
+	return errors.Join(err, m.print(s, rest))
+}
+
+func (m *mergedLogs) print(s *client.Service, text string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for line := range strings.Lines(text) {
+		line = strings.TrimSuffix(line, "\n")
+		var err error
+		if m.format == formatTable {
+			if !m.raw {
+				line = safe(strings.TrimSuffix(line, "\r"), "\t")
+			}
+			_, err = fmt.Fprintf(m.std.Out, "%s | %s\n", s.Name, line)
+		} else {
+			err = m.printRecord(struct {
+				Replica string           `json:"replica"`
+				Service muster.ServiceID `json:"service"`
+				Release int              `json:"release"`
+				Text    string           `json:"text"`
+			}{s.Name, s.ID, s.Replica.Release, line})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

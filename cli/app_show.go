@@ -1,0 +1,269 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
+)
+
+func (a *app) appListCommand() *cobra.Command {
+	project, watch := "", false
+	c := &cobra.Command{
+		Use: "list", Short: "List apps", Long: "List apps, oldest first." + listLong, Args: exactly(0, "no arguments"),
+		RunE: func(c *cobra.Command, _ []string) error {
+			filter := &muster.AppFilter{Project: given(project)}
+			if watch {
+				return a.followApps(c.Context(), filter)
+			}
+			api, err := a.connect()
+			if err != nil {
+				return err
+			}
+			apps, err := collect(api.AllApps(c.Context(), filter))
+			if err != nil {
+				return err
+			}
+			return a.write(apps, func(w io.Writer) { a.printApps(w, apps) })
+		},
+	}
+	c.Flags().StringVar(&project, "project", "", "list only the apps of this `PROJECT`")
+	watchFlag(c.Flags(), &watch)
+	return c
+}
+
+func (a *app) followApps(ctx context.Context, filter *muster.AppFilter) error {
+	return a.follow(ctx, following{
+		table: a.appTable().reserve(map[int]string{1: string(muster.AppRemoving) + isGone}),
+		watch: func(c *client.Client, o client.WatchOptions, each func(client.Event) error) error {
+			return c.WatchApps(ctx, filter, o, each)
+		},
+		row: func(t *table, e client.Event) {
+			if e.App != nil {
+				addApp(t, e.App, gone(e))
+			}
+		},
+	})
+}
+
+func (a *app) appTable() *table {
+	t := &table{paint: a.painter(), whole: []int{0, 1, 2, 3}}
+	t.add("NAME", "STATUS", "READY", "RELEASE", "AGE", "REASON")
+	return t
+}
+
+func (a *app) printApps(w io.Writer, apps []*client.App) {
+	t := a.appTable()
+	for _, o := range apps {
+		addApp(t, o, "")
+	}
+	t.print(w)
+}
+
+// addApp adds a row for an app; note is appended to its status.
+func addApp(t *table, o *client.App, note string) {
+	t.add(pathOf(o), string(o.Status)+note, fmt.Sprintf("%d/%d", o.ReadyReplicas, o.Replicas), releaseText(o),
+		ago(time.Now(), o.CreatedAt), o.StatusReason)
+}
+
+// releaseText returns the release of an app, or the two of its rollout.
+func releaseText(o *client.App) string {
+	if o.CurrentRelease == o.TargetRelease || o.CurrentRelease == 0 {
+		return positive(o.TargetRelease)
+	}
+	return fmt.Sprintf("%d -> %d", o.CurrentRelease, o.TargetRelease)
+}
+
+// appDetails is an app with its releases and replicas.
+type appDetails struct {
+	App      *client.App       `json:"app"`
+	Releases []*client.Release `json:"releases"`
+	Services []*client.Service `json:"services"`
+}
+
+func readApp(ctx context.Context, api *client.Client, id muster.AppID) (d appDetails, err error) {
+	if d.App, err = api.App(ctx, id); err != nil {
+		return d, err
+	}
+	if d.Releases, err = api.AppReleases(ctx, d.App.ID); err != nil {
+		return d, err
+	}
+	d.Services, err = api.AppServices(ctx, d.App.ID)
+	return d, err
+}
+
+// shownRelease returns the target of an app, or its last release if it has none.
+func shownRelease(o *client.App, releases []*client.Release) *client.Release {
+	number := cmp.Or(o.TargetRelease, o.LatestRelease)
+	if i := slices.IndexFunc(releases, func(r *client.Release) bool { return r.Number == number }); i >= 0 {
+		return releases[i]
+	}
+	return nil
+}
+
+func (a *app) appShowCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "show APP", Short: "Show an app with its settings and replicas", Args: exactly(1, anApp),
+		RunE: func(c *cobra.Command, args []string) error {
+			api, err := a.connect()
+			if err != nil {
+				return err
+			}
+			d, err := readApp(c.Context(), api, muster.AppID(args[0]))
+			if err != nil {
+				return err
+			}
+			return a.write(d, func(w io.Writer) { a.printApp(w, d) })
+		},
+	}
+}
+
+func (a *app) printApp(w io.Writer, d appDetails) {
+	o := d.App
+	shown := []string{
+		"id", string(o.ID), "name", o.Name, "project", o.Project, "status", string(o.Status), "reason", o.StatusReason,
+		"replicas", fmt.Sprintf("%d of %d ready", o.ReadyReplicas, o.Replicas), "release", releaseText(o),
+		"rollout", fmt.Sprintf("surge %d, unavailable %d, deadline %s",
+			o.Rollout.Surge, o.Rollout.Unavailable, span(o.Rollout.Deadline)),
+	}
+	if r := shownRelease(o, d.Releases); r != nil {
+		shown = append(shown, releaseFields(r)...)
+	}
+	fields(w, a.painter(), append(shown, "created", o.CreatedAt.Format(time.RFC3339))...)
+	if len(d.Services) > 0 {
+		_, _ = fmt.Fprintln(w)
+		a.printReplicas(w, d.Services)
+	}
+	if len(d.Releases) > 0 && d.Releases[0].Status == muster.ReleaseFailed {
+		printFailure(w, d.Releases[0])
+	}
+}
+
+// releaseFields returns the names and values of a release's settings.
+func releaseFields(r *client.Release) []string {
+	s := &r.Spec
+	checks, volumes := make([]string, len(s.Checks)), make([]string, len(s.Volumes))
+	for i, c := range s.Checks {
+		checks[i] = checkText(c, s.Port) + " every " + span(c.Interval)
+	}
+	for i, m := range s.Volumes {
+		if volumes[i] = m.Name + m.HostPath + ":" + m.Path; m.ReadOnly {
+			volumes[i] += ":ro"
+		}
+	}
+	publish := ""
+	if p := s.Publish; p != nil {
+		publish = strings.TrimPrefix(
+			p.Address+":"+cmp.Or(positive(p.Port), "any")+"/"+strings.ToLower(string(p.Protocol)), ":")
+	}
+	return []string{
+		"image", s.Image, "image digest", r.ImageDigest, "files from", s.DeployURL, "command", words(s.Command),
+		"before deploy", words(r.BeforeDeploy), "environment", strings.Join(r.EnvNames, ", "),
+		"user", s.User, "directory", s.Dir,
+		"size", fmt.Sprintf("%d%% of a core, %d MiB", s.CPULimit, s.MemLimitMB), "disk MiB", positive(s.DiskLimitMB),
+		"volumes", strings.Join(volumes, ", "), "capabilities", strings.Join(s.Capabilities, ", "),
+		"labels", pairs(*cmp.Or(s.Labels, &muster.Map{})), "node", *cmp.Or(s.NodeID, new("")),
+		"node selector", pairs(*cmp.Or(s.NodeSelector, &muster.Map{})),
+		"port", positive(s.Port), "publish", publish, "checks", strings.Join(checks, ", "),
+		"restart", restartText(&client.Service{Restart: s.Restart}),
+		"registers", registrationTexts(s.RegisterWhenStable),
+		"stable after", span(s.StableFor), "drains for", span(s.DrainFor),
+	}
+}
+
+func (a *app) printReplicas(w io.Writer, services []*client.Service) {
+	t := &table{paint: a.painter(), whole: []int{0, 1, 2, 3, 4, 6}}
+	t.add("REPLICA", "ID", "RELEASE", "STATUS", "HEALTH", "NODE", "PUBLISHED", "AGE", "REASON")
+	for _, s := range services {
+		t.add(s.Name, string(s.ID), strconv.Itoa(s.Replica.Release), string(s.Status), string(s.Health), hostOf(s),
+			publishedAt(s), ago(time.Now(), s.CreatedAt), cmp.Or(serviceReason(s), s.NotRegisteredBecause))
+	}
+	t.print(w)
+}
+
+// printFailure prints why a release has failed.
+func printFailure(w io.Writer, r *client.Release) {
+	_, _ = fmt.Fprintf(w, "\nrelease %d has failed: %s\n", r.Number, oneLine(r.StatusReason))
+	printOutput(w, r)
+}
+
+// printOutput prints what the replica of a failed release has said last.
+func printOutput(w io.Writer, r *client.Release) {
+	for line := range strings.Lines(r.Output) {
+		_, _ = fmt.Fprintf(w, "  | %s\n", safe(strings.TrimRight(line, "\r\n"), "\t"))
+	}
+}
+
+func (a *app) appHistoryCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "history APP", Short: "List the releases of an app", Args: exactly(1, anApp),
+		Long: "List the last 10 releases of an app, newest first. With -o yaml, it shows all their settings, " +
+			"without the\nvalues of variables.",
+		RunE: func(c *cobra.Command, args []string) error {
+			api, err := a.connect()
+			if err != nil {
+				return err
+			}
+			releases, err := api.AppReleases(c.Context(), muster.AppID(args[0]))
+			if err != nil {
+				return err
+			}
+			return a.write(releases, func(w io.Writer) { a.printHistory(w, releases) })
+		},
+	}
+}
+
+func (a *app) printHistory(w io.Writer, releases []*client.Release) {
+	t := &table{paint: a.painter(), whole: []int{0, 1}}
+	t.add("RELEASE", "STATUS", "IMAGE", "DIGEST", "AGE", "BY", "REASON")
+	for _, r := range releases {
+		reason := r.StatusReason
+		if r.RestartOf != 0 {
+			reason = strings.TrimSuffix(fmt.Sprintf("a restart of release %d; %s", r.RestartOf, reason), "; ")
+		}
+		t.add(strconv.Itoa(r.Number), string(r.Status), r.Spec.Image,
+			cut(strings.TrimPrefix(r.ImageDigest, "sha256:"), 12), ago(time.Now(), r.CreatedAt), r.Actor, reason)
+	}
+	t.print(w)
+	failed := func(r *client.Release) bool { return r.Status == muster.ReleaseFailed }
+	if i := slices.IndexFunc(releases, failed); i >= 0 {
+		printFailure(w, releases[i])
+	}
+}
+
+// app explains an app by its status and by the replicas that are not healthy.
+func (w *answer) app(ctx context.Context, api *client.Client) error {
+	d, err := readApp(ctx, api, muster.AppID(w.ID))
+	if err != nil {
+		return err
+	}
+	o := d.App
+	w.Kind, w.Well = "app", o.Status == muster.AppRunning || o.Status == muster.AppStopped
+	w.Summary = fmt.Sprintf("%s (%s) is %s with %d of %d replicas ready",
+		o.ID, pathOf(o), o.Status, o.ReadyReplicas, o.Replicas)
+	if o.StatusReason != "" {
+		w.because("%s", o.StatusReason)
+	}
+	for _, s := range d.Services {
+		if s.Health == muster.HealthBad {
+			w.because("%s is %s: %s", s.Name, serviceState(s), serviceReason(s))
+			w.advise("see muster why %s", s.ID)
+		}
+	}
+	if len(d.Releases) > 0 && d.Releases[0].Status == muster.ReleaseFailed {
+		w.advise("see why release %d has failed, with muster app history %s", d.Releases[0].Number, pathOf(o))
+	}
+	if o.Paused {
+		w.advise("continue with muster app resume %[1]s, or undo the rollout with muster app rollback %[1]s", pathOf(o))
+	}
+	return nil
+}

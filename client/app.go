@@ -1,0 +1,219 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"iter"
+
+	"github.com/Khan/genqlient/graphql"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client/operations"
+)
+
+// Response types for apps.
+type (
+	App         = operations.App
+	Release     = operations.Release
+	ReleaseSpec = operations.ReleaseSpec
+	Rollout     = operations.Rollout
+)
+
+// Deployment is the result of a call that may begin a rollout.
+type Deployment struct {
+	App *App `json:"app"`
+	// Release is to be rolled out. It may run already.
+	Release *Release             `json:"release"`
+	Changes []muster.FieldChange `json:"changes"`
+}
+
+func noApp(id muster.AppID) error { return missing("there is no app %q: see the list of apps", id) }
+
+// App returns an app by id, by name in the default project, or as PROJECT/NAME. NOT_FOUND: there is none.
+func (c *Client) App(ctx context.Context, id muster.AppID) (*App, error) {
+	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
+		answer, err := operations.AppByID(ctx, api, string(id))
+		if err == nil && answer.App == nil {
+			err = noApp(id)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return answer.App, nil
+	})
+}
+
+// AllApps iterates over the matching apps, oldest first. It ends after the first error.
+func (c *Client) AllApps(ctx context.Context, filter *muster.AppFilter) iter.Seq2[*App, error] {
+	return all(func(page muster.PageInput) ([]*App, PageInfo, error) {
+		answer, err := repeat(ctx, c,
+			func(ctx context.Context, api graphql.Client) (*operations.ListAppsResponse, error) {
+				return operations.ListApps(ctx, api, filter, page.First, page.After)
+			})
+		if err != nil || answer.Apps == nil {
+			return nil, PageInfo{}, err
+		}
+		apps := make([]*App, len(answer.Apps.Edges))
+		for i, edge := range answer.Apps.Edges {
+			apps[i] = edge.Node
+		}
+		return apps, answer.Apps.PageInfo, nil
+	})
+}
+
+// AppReleases returns the retained releases of an app, newest first.
+func (c *Client) AppReleases(ctx context.Context, id muster.AppID) ([]*Release, error) {
+	answer, err := repeat(ctx, c,
+		func(ctx context.Context, api graphql.Client) (*operations.AppReleasesResponse, error) {
+			return operations.AppReleases(ctx, api, string(id))
+		})
+	if err != nil {
+		return nil, err
+	}
+	if answer.App == nil {
+		return nil, noApp(id)
+	}
+	return answer.App.Releases, nil
+}
+
+// AppServices returns the services of an app's replicas, in order of their numbers.
+func (c *Client) AppServices(ctx context.Context, id muster.AppID) ([]*Service, error) {
+	answer, err := repeat(ctx, c,
+		func(ctx context.Context, api graphql.Client) (*operations.AppServicesResponse, error) {
+			return operations.AppServices(ctx, api, string(id))
+		})
+	if err != nil {
+		return nil, err
+	}
+	if answer.App == nil {
+		return nil, noApp(id)
+	}
+	return answer.App.Services, nil
+}
+
+// WatchApps watches apps; see WatchHealth.
+func (c *Client) WatchApps(
+	ctx context.Context, filter *muster.AppFilter, o WatchOptions, each func(Event) error,
+) error {
+	return c.watch(ctx, subscription{"WatchApps", operations.WatchApps_Operation, given(filter)}, o, each)
+}
+
+// PlanApp returns what DeployApp would do.
+func (c *Client) PlanApp(ctx context.Context, input muster.DeployAppInput) (*muster.AppPlan, error) {
+	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*muster.AppPlan, error) {
+		answer, err := operations.PlanApp(ctx, api, input)
+		if err != nil {
+			return nil, err
+		}
+		return answer.PlanApp, nil
+	})
+}
+
+// DeployApp creates an app or changes it, and returns while its release is rolled out. If input has no RequestID, the
+// client sets one, so that the call can be retried safely while the server is UNAVAILABLE.
+func (c *Client) DeployApp(ctx context.Context, input muster.DeployAppInput) (*Deployment, error) {
+	if input.RequestID == "" {
+		input.RequestID = rand.Text()
+	}
+	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Deployment, error) {
+		answer, err := operations.DeployApp(ctx, api, input)
+		if err != nil || answer.DeployApp == nil {
+			return nil, err
+		}
+		return &Deployment{answer.DeployApp.App, answer.DeployApp.Release, answer.DeployApp.Changes}, nil
+	})
+}
+
+// ScaleApp sets the number of replicas.
+func (c *Client) ScaleApp(ctx context.Context, input muster.ScaleAppInput) (*App, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
+		answer, err := operations.ScaleApp(ctx, api, input)
+		if err != nil || answer.ScaleApp == nil {
+			return nil, err
+		}
+		return answer.ScaleApp.App, nil
+	})
+}
+
+// RollbackApp rolls an earlier release out again. For retries, see DeployApp.
+func (c *Client) RollbackApp(ctx context.Context, input muster.RollbackAppInput) (*Deployment, error) {
+	if input.RequestID == "" {
+		input.RequestID = rand.Text()
+	}
+	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Deployment, error) {
+		answer, err := operations.RollbackApp(ctx, api, input)
+		if err != nil || answer.RollbackApp == nil {
+			return nil, err
+		}
+		return &Deployment{answer.RollbackApp.App, answer.RollbackApp.Release, answer.RollbackApp.Changes}, nil
+	})
+}
+
+// RestartApp replaces all replicas of an app. For retries, see DeployApp.
+func (c *Client) RestartApp(ctx context.Context, input muster.RestartAppInput) (*Deployment, error) {
+	if input.RequestID == "" {
+		input.RequestID = rand.Text()
+	}
+	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Deployment, error) {
+		answer, err := operations.RestartApp(ctx, api, input)
+		if err != nil || answer.RestartApp == nil {
+			return nil, err
+		}
+		return &Deployment{answer.RestartApp.App, answer.RestartApp.Release, answer.RestartApp.Changes}, nil
+	})
+}
+
+// StopApp removes all replicas. The app keeps its settings, releases and volumes.
+func (c *Client) StopApp(ctx context.Context, id muster.AppID) (*App, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
+		answer, err := operations.StopApp(ctx, api, string(id))
+		if err != nil || answer.StopApp == nil {
+			return nil, err
+		}
+		return answer.StopApp.App, nil
+	})
+}
+
+// StartApp starts the replicas of a stopped app.
+func (c *Client) StartApp(ctx context.Context, id muster.AppID) (*App, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
+		answer, err := operations.StartApp(ctx, api, string(id))
+		if err != nil || answer.StartApp == nil {
+			return nil, err
+		}
+		return answer.StartApp.App, nil
+	})
+}
+
+// RemoveApp removes all replicas, and then the app.
+func (c *Client) RemoveApp(ctx context.Context, id muster.AppID) (*App, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
+		answer, err := operations.RemoveApp(ctx, api, string(id))
+		if err != nil || answer.RemoveApp == nil {
+			return nil, err
+		}
+		return answer.RemoveApp.App, nil
+	})
+}
+
+// PauseRollout keeps a rollout from replacing further replicas.
+func (c *Client) PauseRollout(ctx context.Context, id muster.AppID) (*App, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
+		answer, err := operations.PauseRollout(ctx, api, string(id))
+		if err != nil || answer.PauseRollout == nil {
+			return nil, err
+		}
+		return answer.PauseRollout.App, nil
+	})
+}
+
+// ResumeRollout continues a paused rollout.
+func (c *Client) ResumeRollout(ctx context.Context, id muster.AppID) (*App, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
+		answer, err := operations.ResumeRollout(ctx, api, string(id))
+		if err != nil || answer.ResumeRollout == nil {
+			return nil, err
+		}
+		return answer.ResumeRollout.App, nil
+	})
+}

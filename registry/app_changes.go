@@ -1,0 +1,180 @@
+package registry
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster"
+)
+
+// setting is a field of an app or a release as text.
+type setting struct{ field, text string }
+
+// differences compares two lists of the same fields. before is nil for a new app.
+func differences(before, after []setting) (changes []muster.FieldChange) {
+	for i, s := range after {
+		from := ""
+		if before != nil {
+			from = before[i].text
+		}
+		if from != s.text {
+			changes = append(changes, muster.FieldChange{Field: s.field, From: from, To: s.text})
+		}
+	}
+	return changes
+}
+
+// appChanges returns the changed settings that are not part of a release.
+func appChanges(before, after *muster.App) []muster.FieldChange {
+	list := func(a *muster.App) []setting {
+		if a == nil {
+			return nil
+		}
+		return []setting{
+			{"replicas", strconv.Itoa(a.Replicas)},
+			{"surge", strconv.Itoa(a.Rollout.Surge)},
+			{"unavailable", strconv.Itoa(a.Rollout.Unavailable)},
+			{"deadline", a.Rollout.Deadline.String()},
+		}
+	}
+	changes := differences(list(before), list(after))
+	if before != nil && before.Desired != after.Desired {
+		changes = append(changes,
+			muster.FieldChange{Field: "desired", From: string(before.Desired), To: string(after.Desired)})
+	}
+	return changes
+}
+
+// releaseChanges returns everything in which the replicas of two releases differ. It says that a variable changes,
+// never what its value is. before has no number for a new app.
+func releaseChanges(before, after *muster.Release) []muster.FieldChange {
+	var was []setting
+	if before.Number != 0 {
+		was = releaseSettings(before)
+	}
+	changes := differences(was, releaseSettings(after))
+	names := slices.Concat(before.EnvNames, after.EnvNames)
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		old, had := before.Env[name]
+		value, has := after.Env[name]
+		change := muster.FieldChange{Field: "env." + name}
+		switch {
+		case !had:
+			change.To = "(a value)"
+		case !has:
+			change.From = "(a value)"
+		case old != value:
+			change.From, change.To = "(a value)", "(another value)"
+		default:
+			continue
+		}
+		changes = append(changes, change)
+	}
+	return changes
+}
+
+func releaseSettings(r *muster.Release) []setting {
+	s := &r.Spec
+	node := ""
+	if s.NodeID != nil {
+		node = *s.NodeID
+	}
+	return []setting{
+		{"image", imageText(r)},
+		{"deployUrl", s.DeployURL},
+		{"sha256", s.SHA256},
+		{"command", joined(s.Command, " ", word)},
+		{"beforeDeploy", joined(r.BeforeDeploy, " ", word)},
+		{"user", s.User},
+		{"dir", s.Dir},
+		{"stopSignal", s.StopSignal},
+		{"cpuLimit", keyValues(s.CPULimit)},
+		{"memLimitMb", keyValues(s.MemLimitMB)},
+		{"diskLimitMb", keyValues(s.DiskLimitMB)},
+		{"volumes", joined(s.Volumes, "; ", keyValues)},
+		{"capabilities", strings.Join(s.Capabilities, ", ")},
+		{"labels", mapText(s.Labels)},
+		{"nodeId", node},
+		{"nodeSelector", mapText(s.NodeSelector)},
+		{"port", keyValues(s.Port)},
+		{"publish", keyValues(s.Publish)},
+		{"checks", joined(s.Checks, "; ", keyValues)},
+		{"restart", keyValues(s.Restart)},
+		{"registerWhenStable", joined(s.RegisterWhenStable, "; ", keyValues)},
+		{"requireReachable", keyValues(s.RequireReachable)},
+		{"stableFor", s.StableFor.String()},
+		{"drainFor", s.DrainFor.String()},
+	}
+}
+
+// imageText returns the image of a release with the beginning of its digest.
+func imageText(r *muster.Release) string {
+	if digits, ok := strings.CutPrefix(r.ImageDigest, "sha256:"); ok {
+		return fmt.Sprintf("%s (%.12s)", r.Spec.Image, digits)
+	}
+	return r.Spec.Image
+}
+
+func joined[T any](list []T, separator string, text func(T) string) string {
+	texts := make([]string, len(list))
+	for i, element := range list {
+		texts[i] = text(element)
+	}
+	return strings.Join(texts, separator)
+}
+
+// word quotes text unless it is one plain word.
+func word(text string) string {
+	special := func(r rune) bool { return r <= ' ' || strings.ContainsRune(`";=`, r) }
+	if text == "" || strings.ContainsFunc(text, special) {
+		return strconv.Quote(text)
+	}
+	return text
+}
+
+func mapText(m muster.Map) string {
+	return joined(slices.Sorted(maps.Keys(m)), " ", func(key string) string { return word(key) + "=" + word(m[key]) })
+}
+
+// keyValues returns a value as text, a struct as key=value pairs without its zero fields. Zero is "".
+func keyValues[T any](value T) string { return valueText(reflect.ValueOf(value)) }
+
+func valueText(v reflect.Value) string {
+	if v.IsZero() {
+		return ""
+	}
+	switch value := v.Interface().(type) {
+	case time.Duration:
+		return value.String()
+	case muster.Map:
+		return mapText(value)
+	case []string:
+		return word(joined(value, " ", word))
+	}
+	switch v.Kind() {
+	case reflect.Pointer:
+		return valueText(v.Elem())
+	case reflect.Struct:
+		var pairs []string
+		for field, value := range v.Fields() {
+			if text := valueText(value); text != "" {
+				pairs = append(pairs, inputName(field)+"="+text)
+			}
+		}
+		return strings.Join(pairs, " ")
+	}
+	return word(fmt.Sprint(v.Interface()))
+}
+
+func sameJSON(a, b any) bool {
+	x, _ := json.Marshal(a) // cannot fail for settings
+	y, _ := json.Marshal(b)
+	return string(x) == string(y)
+}

@@ -1,0 +1,222 @@
+package registry
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Deployment is the result of a mutation that may begin a rollout.
+type Deployment struct {
+	App      *muster.App
+	Release  *muster.Release // to be rolled out; it may run already
+	Changes  []muster.FieldChange
+	Revision int64
+}
+
+// DeployApp creates an app or changes it. If what replicas run has changed, it creates a release and returns while that
+// is rolled out. A rollout in progress is superseded. A repeated requestId returns the app and the release in their
+// present state.
+func (r *Registry) DeployApp(ctx context.Context, in muster.DeployAppInput) (*Deployment, error) {
+	if err := r.checkDeployment(ctx, &in); err != nil {
+		return nil, err
+	}
+	request := r.newOnce(muster.PrincipalOf(ctx), in.RequestID, in)
+	if earlier, err := request.earlier(r.View()); earlier == "" && err == nil {
+		if err := r.provideFiles(ctx, &in); err != nil {
+			return nil, err
+		}
+	}
+	return r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
+		return r.deployApp(v, w, &in, muster.PrincipalOf(ctx).Actor().Name)
+	})
+}
+
+func (r *Registry) checkDeployment(ctx context.Context, in *muster.DeployAppInput) error {
+	if err := cmp.Or(wholeCluster(ctx), in.Validate()); err != nil {
+		return err
+	}
+	return r.checkTTLs(in.RegisterWhenStable)
+}
+
+// provideFiles pulls the image that a deployment names if the cluster lacks it, and retains its upload.
+func (r *Registry) provideFiles(ctx context.Context, in *muster.DeployAppInput) error {
+	if in.Image != nil {
+		if err := r.provideImage(ctx, &muster.LaunchInstanceInput{Image: *in.Image}); err != nil {
+			return err
+		}
+	}
+	if in.DeployURL == nil {
+		return nil
+	}
+	return r.retainUpload(*in.DeployURL)
+}
+
+// rollOut commits a deployment, at most once per requestId.
+func (r *Registry) rollOut(
+	ctx context.Context, request *once, deploy func(View, *Writes) (*Deployment, error),
+) (*Deployment, error) {
+	var out *Deployment
+	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
+		earlier, err := request.earlier(v)
+		if err != nil {
+			return err
+		}
+		if earlier != "" {
+			release := v.ReleaseByID(earlier)
+			if release == nil {
+				return muster.Errorf(muster.NotFound,
+					"the release %s that this requestId deployed was deleted a while ago: use a new requestId", earlier)
+			}
+			out = &Deployment{App: v.App(release.AppID), Release: release}
+			return nil
+		}
+		if out, err = deploy(v, w); err == nil {
+			request.record(w, out.Release.ID)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	out.Revision, out.Changes = revision, append([]muster.FieldChange{}, out.Changes...)
+	return out, nil
+}
+
+// deployApp merges an input into an app.
+func (r *Registry) deployApp(v View, w *Writes, in *muster.DeployAppInput, actor string) (*Deployment, error) {
+	before := v.AppAt(muster.AppPath(in.Project, in.Name))
+	a := &muster.App{
+		ID: muster.AppIDOf(v.Meta().Sequences[muster.AppSequence] + 1), Name: in.Name, Replicas: 1,
+		Project: cmp.Or(in.Project, muster.DefaultProject), CreatedAt: state.Stamp(r.opts.Now()),
+	}
+	base := &muster.Release{}
+	if before != nil {
+		if a = before.Clone(); a.Desired == muster.WantTerminated {
+			return nil, beingRemoved(a)
+		}
+		base = v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
+	}
+	release, err := r.merge(v, a, base, in)
+	if err != nil {
+		return nil, err
+	}
+	a.Desired = muster.WantRunning
+	changes := releaseChanges(base, release)
+	out := &Deployment{App: a, Release: release, Changes: append(appChanges(before, a), changes...)}
+	if len(changes) > 0 || a.TargetRelease == 0 {
+		r.addRelease(v, w, a, release, actor)
+		r.order(w, a, fmt.Sprintf("rolling out release %d", release.Number))
+		return out, nil
+	}
+	out.Release = base
+	if !sameJSON(base.Settings, release.Settings) { // such as a default that is now given, and so outlasts the image
+		out.Release = base.Clone()
+		out.Release.Settings = release.Settings
+		w.Release(out.Release, "deployed again")
+	}
+	if len(out.Changes) > 0 || !sameJSON(before.Requested, a.Requested) {
+		r.order(w, a, "its settings were changed")
+	}
+	return out, nil
+}
+
+// merge applies the input to a, and returns the release that results from base and the input.
+func (r *Registry) merge(
+	v View, a *muster.App, base *muster.Release, in *muster.DeployAppInput,
+) (*muster.Release, error) {
+	settings, requested, env := in.Onto(base.Settings, a.Requested, base.Env)
+	image := base.Image()
+	if in.Image != nil || settings.Image == nil { // otherwise the image stays pinned
+		launch := muster.LaunchInstanceInput{Image: muster.DefaultImage}
+		if settings.Image != nil {
+			launch.Image = *settings.Image
+		}
+		if image = r.findImage(v, launch.Image); image == nil {
+			if err := checkImage(v, &launch); err != nil {
+				return nil, err
+			}
+		}
+	}
+	release, err := muster.NewRelease(a, settings, env, image)
+	if err != nil {
+		return nil, err
+	}
+	if in.DeployURL == nil && release.Spec.DeployURL != "" { // the download stays pinned too
+		release.Spec.SHA256 = cmp.Or(release.Spec.SHA256, base.Spec.SHA256)
+	}
+	if in.Replicas != nil {
+		a.Replicas = *in.Replicas
+	} else if in.Replace {
+		a.Replicas = 1
+	}
+	a.Requested, a.Rollout = requested, requested.For(release)
+	return release, cmp.Or(requested.Check(release), r.checkRelease(v, release))
+}
+
+// checkRelease refuses a release whose replicas could never be launched.
+func (r *Registry) checkRelease(v View, release *muster.Release) error {
+	in := release.Replica(1)
+	launch := in.Launch()
+	if launch.NodeID != nil && v.LiveNode(*launch.NodeID) == nil {
+		return &muster.Error{Code: muster.NotFound, Field: "nodeId", Message: noNode(*launch.NodeID).Message}
+	}
+	if err := checkEnvNames(release.EnvNames, release.Image()); err != nil {
+		return err
+	}
+	i := r.newInstance(v, &launch)
+	if verdict := r.choose(v, ask(i)); verdict.Never {
+		return noCapacity(i, verdict)
+	}
+	return nil
+}
+
+// addRelease numbers a release, makes it the target of a, and deletes the releases that are no longer retained.
+func (r *Registry) addRelease(v View, w *Writes, a *muster.App, release *muster.Release, actor string) {
+	a.LatestRelease++
+	release.ID, release.AppID, release.Number = muster.ReleaseID(a.ID, a.LatestRelease), a.ID, a.LatestRelease
+	release.Actor, release.CreatedAt = actor, state.Stamp(r.opts.Now())
+	release.Prepared = release.Prepared || len(release.BeforeDeploy) == 0
+	superseded := a.TargetRelease
+	r.aim(v, w, a, release, fmt.Sprintf("release %d was deployed", release.Number))
+	used := map[int]bool{superseded: true, a.CurrentRelease: true, a.PreviousRelease: true}
+	for s := range v.ReplicasOf(a.ID) {
+		used[s.Replica.Release] = used[s.Replica.Release] || !s.Gone()
+	}
+	for _, old := range v.Releases(a.ID) {
+		if old.Number <= release.Number-muster.KeptReleases && !used[old.Number] {
+			w.ForgetRelease(old, "newer releases are retained instead")
+		}
+	}
+}
+
+// aim makes a release, which must be a copy, the target of a. cause is the reason of a rollout that this supersedes.
+func (r *Registry) aim(v View, w *Writes, a *muster.App, release *muster.Release, cause string) {
+	if a.RollsOut() {
+		old := v.Release(a.ID, a.TargetRelease).Clone()
+		old.Status, old.StatusReason = muster.ReleaseSuperseded, cause+" before this rollout completed"
+		w.Release(old, old.StatusReason)
+	} else {
+		a.Baseline = 0
+	}
+	a.Baseline = max(a.Baseline, servingReplicas(v, a))
+	a.TargetRelease, a.Paused, a.Rollout = release.Number, false, a.Requested.For(release)
+	a.UpdatedReplicas = 0 // until reconcileApps counts them
+	if a.RollsOut() {
+		release.Status, release.StatusReason, release.Output = muster.ReleaseRollingOut, "", ""
+		w.Release(release, cause)
+	}
+}
+
+func servingReplicas(v View, a *muster.App) int {
+	numbers := map[int]bool{}
+	for s := range v.ReplicasOf(a.ID) {
+		if s.Replica.Serving && s.Desired == muster.WantRunning && !s.Gone() {
+			numbers[s.Replica.Number] = true
+		}
+	}
+	return len(numbers)
+}

@@ -1,0 +1,128 @@
+package registry
+
+import (
+	"context"
+	"errors"
+
+	"github.com/muster-cloud/muster"
+)
+
+// PlanApp returns what DeployApp would do. It runs the deployment and the placement of each replica on a copy of the
+// state. Its only effect is to pull an image that the cluster lacks. An upload does not have to exist yet.
+func (r *Registry) PlanApp(ctx context.Context, in muster.DeployAppInput) (*muster.AppPlan, error) {
+	if err := r.checkDeployment(ctx, &in); err != nil {
+		return nil, err
+	}
+	files := in
+	files.DeployURL = nil
+	if err := r.provideFiles(ctx, &files); err != nil {
+		return nil, err
+	}
+	plan := &muster.AppPlan{Changes: []muster.FieldChange{}, Placements: []muster.Placement{}}
+	err := r.commits.Try(func(v View, w *Writes) error {
+		before := v.AppAt(muster.AppPath(in.Project, in.Name))
+		d, err := r.deployApp(v, w, &in, "")
+		if err != nil {
+			return err
+		}
+		plan.Creates, plan.Changes = before == nil, append(plan.Changes, d.Changes...)
+		if before == nil || d.Release.Number > before.LatestRelease {
+			plan.Release = d.Release.Number
+		}
+		r.planReplicas(v, w, d, plan)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return plan, nil
+}
+
+// planReplicas replaces the replicas in the order of a rollout, as if each new one became ready and each old one ended
+// at once.
+func (r *Registry) planReplicas(v View, w *Writes, d *Deployment, plan *muster.AppPlan) {
+	a, have := d.App, map[int][]*muster.Service{}
+	highest := a.Replicas
+	for s := range v.ReplicasOf(a.ID) {
+		if n := s.Replica.Number; n > 0 && !s.Gone() {
+			have[n], highest = append(have[n], s), max(highest, n)
+		}
+	}
+	placer := r.newPlacer(v, a)
+	plan.Placements = make([]muster.Placement, highest)
+	var missing, outdated []int
+	for number := highest; number > 0; number-- {
+		p := &plan.Placements[number-1]
+		*p = muster.Placement{Replica: muster.ReplicaName(a.Name, number), Action: muster.StartReplica}
+		for _, s := range have[number] {
+			switch n := v.NodeByUID(v.AnyInstance(s.InstanceID).NodeUID); {
+			case s.Desired != muster.WantRunning || n == nil:
+			case number > a.Replicas:
+				p.Action, p.Node = muster.RemoveReplica, n.ID
+			case s.Replica.Release == d.Release.Number:
+				p.Action, p.Node = muster.KeepReplica, n.ID
+			case p.Action != muster.KeepReplica:
+				p.Action = muster.ReplaceReplica
+			}
+		}
+		switch {
+		case number > a.Replicas:
+			p.Action = muster.RemoveReplica
+			r.pretendEnded(w, have[number])
+		case p.Action == muster.StartReplica:
+			missing = append([]int{number}, missing...)
+		case p.Action == muster.ReplaceReplica:
+			outdated = append([]int{number}, outdated...)
+		}
+	}
+	for _, number := range append(missing, outdated...) {
+		placer.plan(w, d.Release, number, have[number], &plan.Placements[number-1])
+	}
+}
+
+// plan starts a replica in place of old ones, and records the outcome in out.
+func (p *placer) plan(w *Writes, release *muster.Release, number int, old []*muster.Service, out *muster.Placement) {
+	r, replaces, settings := p.r, out.Action == muster.ReplaceReplica, p.app.Rollout
+	start := func(v View, w *Writes) error {
+		n, refusal := p.start(v, w, release, number)
+		if out.Reason = refusal; n == nil {
+			return errors.New(refusal)
+		}
+		out.Node = n.ID
+		return nil
+	}
+	w.Then(func(v View, w *Writes) error {
+		if replaces && settings.Surge > 0 && start(v, w) == nil {
+			r.pretendEnded(w, old)
+			return nil
+		}
+		if replaces && settings.Unavailable == 0 {
+			out.Action, out.Reason = muster.WaitForRoom, out.Reason+stopFirstAdvice(p.app)
+			return nil
+		}
+		if replaces {
+			out.Action = muster.RestartReplica
+		}
+		r.pretendEnded(w, old)
+		w.Then(func(v View, w *Writes) error {
+			err := start(v, w)
+			if err != nil {
+				out.Action = muster.WaitForRoom
+			}
+			return err
+		})
+		return nil
+	})
+}
+
+// pretendEnded terminates the instances of services as if their nodes had confirmed it.
+func (r *Registry) pretendEnded(w *Writes, services []*muster.Service) {
+	w.Then(func(v View, w *Writes) error {
+		for _, s := range services {
+			next := v.AnyInstance(s.InstanceID).Clone()
+			r.terminated(next, "planned")
+			w.Instance(next, next.StatusReason)
+		}
+		return nil
+	})
+}

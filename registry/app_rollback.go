@@ -1,0 +1,121 @@
+package registry
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+
+	"github.com/muster-cloud/muster"
+)
+
+// RollbackApp rolls an earlier release out again, without its beforeDeploy. During a rollout it returns to the current
+// release by default, otherwise to the previous one.
+func (r *Registry) RollbackApp(ctx context.Context, in muster.RollbackAppInput) (*Deployment, error) {
+	var noUpload error
+	if a := r.Seen(ctx).App(in.ID); a != nil {
+		if release := r.View().Release(a.ID, rollbackTarget(a, in.Release)); release != nil {
+			noUpload = r.retainUpload(release.Spec.DeployURL)
+		}
+	}
+	return r.redeploy(ctx, in.ID, in.RequestID, in, func(v View, w *Writes, a *muster.App) (*muster.Release, error) {
+		number := rollbackTarget(a, in.Release)
+		release := v.Release(a.ID, number)
+		switch {
+		case number == 0:
+			return nil, muster.Errorf(muster.Conflict, "%s has no earlier release that ran: see its history", a.Name)
+		case release == nil:
+			return nil, &muster.Error{Code: muster.NotFound, Field: "release", Message: fmt.Sprintf(
+				"%s has no release %d: see its history, which retains the last %d",
+				a.Name, number, muster.KeptReleases)}
+		case number == a.TargetRelease:
+			return release, nil
+		case noUpload != nil:
+			return nil, muster.Errorf(muster.Conflict,
+				"the uploaded files of release %d are no longer on the server: deploy them again", number)
+		}
+		if err := imageGone(v, release); err != nil {
+			return nil, err
+		}
+		release = release.Clone()
+		r.aim(v, w, a, release, fmt.Sprintf("a rollback to release %d was requested", number))
+		a.Desired = muster.WantRunning
+		r.order(w, a, fmt.Sprintf("rolling back to release %d", number))
+		return release, nil
+	})
+}
+
+func rollbackTarget(a *muster.App, requested int) int {
+	if a.RollsOut() {
+		return cmp.Or(requested, a.CurrentRelease)
+	}
+	return cmp.Or(requested, a.PreviousRelease)
+}
+
+// imageGone returns an error if the cluster no longer has the image of a release.
+func imageGone(v View, release *muster.Release) error {
+	name, digest := release.Spec.Image, release.ImageDigest
+	if digest == "" && isLocalImage(v, name) || imageDigests(v)[digest] {
+		return nil
+	}
+	remedy := "import it again"
+	if release.OCI != nil && release.OCI.Reference != "" {
+		remedy = "run muster image pull " + release.OCI.Reference + "@" + digest
+	}
+	return muster.Errorf(muster.Conflict,
+		"the image %s of release %d is no longer in the cluster: %s, or deploy another",
+		imageText(release), release.Number, remedy)
+}
+
+// RestartApp replaces all replicas, by the rollout of a copy of the target release.
+func (r *Registry) RestartApp(ctx context.Context, in muster.RestartAppInput) (*Deployment, error) {
+	return r.redeploy(ctx, in.ID, in.RequestID, in, func(v View, w *Writes, a *muster.App) (*muster.Release, error) {
+		if a.TargetRelease == 0 {
+			return nil, noRelease(a)
+		}
+		release := v.Release(a.ID, a.TargetRelease).Clone()
+		release.RestartOf, a.Desired = release.Number, muster.WantRunning
+		r.addRelease(v, w, a, release, muster.PrincipalOf(ctx).Actor().Name)
+		r.order(w, a, fmt.Sprintf("restarting as release %d", release.Number))
+		return release, nil
+	})
+}
+
+// redeploy runs a mutation that aims a copy of an existing app at a release.
+func (r *Registry) redeploy(
+	ctx context.Context, id muster.AppID, requestID string, input any,
+	aim func(View, *Writes, *muster.App) (*muster.Release, error),
+) (*Deployment, error) {
+	err := cmp.Or(wholeCluster(ctx), muster.CheckText("requestId", requestID, muster.MaxRequestIDBytes))
+	if err != nil {
+		return nil, err
+	}
+	// The type is part of the input, so that a rollback is not taken for the repetition of a restart.
+	request := r.newOnce(muster.PrincipalOf(ctx), requestID, fmt.Sprintf("%#v", input))
+	return r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
+		before, err := changeableApp(v, id)
+		if err != nil {
+			return nil, err
+		}
+		a := before.Clone()
+		release, err := aim(v, w, a)
+		if err != nil {
+			return nil, err
+		}
+		base := v.Release(a.ID, cmp.Or(before.TargetRelease, before.LatestRelease))
+		return &Deployment{App: a, Release: release, Changes: releaseChanges(base, release)}, nil
+	})
+}
+
+// pinnedReleases walks the releases whose images and uploads the server retains.
+func pinnedReleases(v View) iter.Seq[*muster.Release] {
+	return func(yield func(*muster.Release) bool) {
+		for a := range v.Apps() {
+			for _, number := range a.PinnedReleases() {
+				if release := v.Release(a.ID, number); release != nil && !yield(release) {
+					return
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,159 @@
+package registry
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/rollout"
+)
+
+// updateApp writes the status of an app that has no step to take, or deletes it when its removal is complete.
+func (r *Registry) updateApp(v View, w *Writes, o *observedApp) {
+	if o.app.Desired == muster.WantTerminated && len(o.state.Have) == 0 {
+		for _, release := range v.Releases(o.app.ID) {
+			w.ForgetRelease(release, "its app was removed")
+		}
+		w.ForgetApp(o.app, "its last replica is gone")
+		return
+	}
+	a := o.app.Clone()
+	ready, updated := map[int]bool{}, 0
+	for _, replica := range o.state.Have {
+		if replica.Ready {
+			ready[replica.Number] = true
+			if replica.Release == a.TargetRelease {
+				updated++
+			}
+		}
+	}
+	a.ReadyReplicas, a.UpdatedReplicas = len(ready), updated
+	a.Status, a.StatusReason = o.status(v, updated)
+	latest := v.Release(a.ID, a.LatestRelease)
+	if latest.Status == muster.ReleaseFailed && a.Status == muster.AppRunning {
+		a.StatusReason = fmt.Sprintf("release %d has failed, and release %d runs", latest.Number, a.TargetRelease)
+	}
+	a.StatusReason = muster.Printable(a.StatusReason, muster.MaxReasonBytes)
+	if *a != *o.app {
+		w.App(a, cmp.Or(a.StatusReason, "all of its replicas are ready"))
+	}
+}
+
+// status returns the status of the app and its reason. updated counts the ready replicas of the target.
+func (o *observedApp) status(v View, updated int) (muster.AppStatus, string) {
+	a, awaited := o.app, o.awaited(v)
+	moves := slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return o.inTransit(r) })
+	switch {
+	case a.Desired == muster.WantTerminated:
+		return muster.AppRemoving, awaited
+	case a.Desired == muster.WantStopped && len(o.state.Have) > 0:
+		return muster.AppStopping, awaited
+	case a.Desired == muster.WantStopped:
+		return muster.AppStopped, ""
+	case a.TargetRelease == 0:
+		latest := v.Release(a.ID, a.LatestRelease)
+		return muster.AppFailed, fmt.Sprintf("release %d has failed: %s", latest.Number, latest.StatusReason)
+	case a.Paused:
+		return muster.AppPaused, fmt.Sprintf("the rollout of release %d is paused with %d of %d replicas updated",
+			a.TargetRelease, updated, a.Replicas)
+	case a.RollsOut(), moves:
+		return muster.AppDeploying, awaited
+	case updated < a.Replicas:
+		return muster.AppDegraded, awaited
+	}
+	return muster.AppRunning, ""
+}
+
+// inTransit reports whether a replica is starting or ending without a sign of trouble.
+func (o *observedApp) inTransit(r rollout.Replica) bool {
+	s := o.services[r.ID]
+	if r.Unreachable || r.Ending {
+		return !r.Unreachable
+	}
+	publishing := r.Serving && !r.Ready && s.Health == muster.HealthOK && s.Status == muster.ServiceRunning
+	return !r.Failed && s.Desired == muster.WantRunning && (!r.Serving && s.Health != muster.HealthBad || publishing)
+}
+
+// pending returns the first replica that should become ready and is not, or nil. Those of the target come first.
+func (o *observedApp) pending() *muster.Service {
+	var other *muster.Service
+	for _, r := range o.state.Have {
+		switch {
+		case r.Ending || r.Ready:
+		case r.Release == o.app.TargetRelease:
+			return o.services[r.ID]
+		case other == nil:
+			other = o.services[r.ID]
+		}
+	}
+	return other
+}
+
+// awaited returns what the app waits for, or "".
+func (o *observedApp) awaited(v View) string {
+	describe := func(s *muster.Service, what string) string {
+		return fmt.Sprintf("%s of release %d on %s: %s", s.Name, s.Replica.Release, nodeName(v, s), what)
+	}
+	pending := o.pending()
+	if pending != nil && pending.Replica.Release == o.app.TargetRelease {
+		return describe(pending, notReady(v, pending))
+	}
+	ending := slices.IndexFunc(o.state.Have, func(r rollout.Replica) bool { return r.Ending && !r.Unreachable })
+	switch {
+	case ending >= 0:
+		return describe(o.services[o.state.Have[ending].ID], "it is being removed")
+	case len(o.refusals) > 0:
+		return o.noRoom()
+	case pending != nil:
+		return describe(pending, notReady(v, pending))
+	}
+	if k := slices.IndexFunc(o.state.Have, func(r rollout.Replica) bool { return r.Ending }); k >= 0 {
+		return describe(o.services[o.state.Have[k].ID], "its node has to confirm the removal")
+	}
+	return ""
+}
+
+// noRoom returns why replicas cannot be started.
+func (o *observedApp) noRoom() string {
+	numbers := slices.Sorted(maps.Keys(o.refusals))
+	subject := muster.ReplicaName(o.app.Name, numbers[0]) + " waits"
+	if len(numbers) > 1 {
+		subject = fmt.Sprintf("%d replicas wait", len(numbers))
+	}
+	text := fmt.Sprintf("%s for room: %s", subject, muster.Printable(o.refusals[numbers[0]], muster.MaxReasonBytes-200))
+	replaces := func(r rollout.Replica) bool { return !r.Ending && r.Number > 0 && o.state.NoRoom[r.Number] }
+	if o.app.Rollout.Unavailable == 0 && slices.ContainsFunc(o.state.Have, replaces) {
+		text += stopFirstAdvice(o.app)
+	}
+	return text
+}
+
+// notReady returns why a replica is not ready.
+func notReady(v View, s *muster.Service) string {
+	i := v.AnyInstance(s.InstanceID)
+	switch h := health(v, s); {
+	case i.Status == muster.Provisioning, s.Status == muster.ServiceDeploying && s.StatusReason == "":
+		return "it is starting"
+	case i.Status != muster.Running:
+		return fmt.Sprintf("its instance is %s: %s", i.Status, i.StatusReason)
+	case s.Replica.Number == 0:
+		return "its command runs"
+	case h.Health == muster.HealthUnknown && s.Status == muster.ServiceRunning:
+		return "its checks have not passed yet"
+	case h.Health != muster.HealthOK && h.Reason != "":
+		return h.Reason
+	}
+	if _, err := firstEntry(v, s); err != nil {
+		return "its entry cannot be published: " + err.Error()
+	}
+	return cmp.Or(unstable(v, s), "it is being published")
+}
+
+func firstEntry(v View, s *muster.Service) (*muster.Registration, error) {
+	if len(s.RegisterWhenStable) == 0 {
+		return nil, nil
+	}
+	return entryOf(v, s, &s.RegisterWhenStable[0])
+}

@@ -1,0 +1,308 @@
+package rollout
+
+import "slices"
+
+// App is the input of Next.
+type App struct {
+	Replicas int  // requested; they are numbered from 1
+	Stopped  bool // nothing should run
+	Paused   bool
+	Target   int // the release that all replicas should run; 0: none
+	Current  int // the last release whose rollout completed; 0: none
+	// Prepared reports that the target needs no job (beforeDeploy), or that its job has succeeded.
+	Prepared bool
+	// Overdue reports that the rollout has made no progress within its deadline.
+	Overdue            bool
+	Surge, Unavailable int
+	// Baseline is the number of replicas that served when the rollout began.
+	Baseline int
+	// NoRoom has the numbers of the replicas that cannot be started now. 0 is the job.
+	NoRoom map[int]bool
+	Have   []Replica // oldest first
+}
+
+// Replica is a service of the app. A replacement has the number of the replica that it replaces.
+type Replica struct {
+	ID      string
+	Number  int // 0: the job of its release
+	Release int
+
+	Stable  bool // it has been healthy for long enough to get requests
+	Serving bool // it was admitted to get requests
+	Ready   bool // it serves, is healthy, and is published
+	Failed  bool // it has crashed or turned unhealthy, which fails a release that is being rolled out
+	Done    bool // a job has succeeded
+	Dead    bool // it will not run again, and is due to be replaced
+	Ending  bool // it is being removed
+	// Unreachable reports that its node is silent, so that the other fields may be out of date.
+	Unreachable bool
+}
+
+// Kind is the kind of a step. Its text is also the name of a failpoint.
+type Kind string
+
+// The kinds of steps.
+const (
+	Fail     Kind = "fail"     // the target has failed: return to the current release
+	Prepare  Kind = "prepare"  // the job has succeeded
+	Retire   Kind = "retire"   // withdraw, drain and remove a replica
+	Admit    Kind = "admit"    // let a replica get requests
+	Start    Kind = "start"    // create a replica or a job
+	Complete Kind = "complete" // the target becomes the current release
+)
+
+// Step is one action.
+type Step struct {
+	Kind    Kind
+	ID      string // of the replica; empty for Start and Complete, and for Fail at the deadline
+	Number  int    // Start only
+	Release int    // Start only
+}
+
+// Next returns the next steps. They are of one kind and independent of each other. It returns none when the app has to
+// wait or is as it should be.
+func Next(a App) []Step {
+	p := survey(a)
+	for _, phase := range []func() []Step{p.judge, p.retire, p.admit, p.start, p.stopFirst, p.conclude} {
+		if steps := phase(); len(steps) > 0 {
+			return steps
+		}
+	}
+	return nil
+}
+
+// slot has the replicas of one number.
+type slot struct {
+	fresh  *Replica   // of the target
+	old    []*Replica // of other releases
+	ending int        // being removed, on nodes that answer
+}
+
+func (s *slot) live() int {
+	if s.fresh == nil {
+		return len(s.old)
+	}
+	return len(s.old) + 1
+}
+
+// position is an app with its replicas sorted into slots.
+type position struct {
+	App
+	slots   []slot // by number; 0 has the jobs
+	surplus []*Replica
+}
+
+func survey(a App) *position {
+	if a.Stopped {
+		a.Replicas = 0
+	}
+	p := &position{App: a, slots: make([]slot, a.Replicas+1)}
+	for i := range a.Have {
+		r := &a.Have[i]
+		if r.Number > a.Replicas || a.Stopped {
+			if !r.Ending {
+				p.surplus = append(p.surplus, r)
+			}
+			continue
+		}
+		switch s := &p.slots[r.Number]; {
+		case r.Ending && r.Unreachable: // waiting for it would stall the rollout until its node is pruned
+		case r.Ending:
+			s.ending++
+		case r.Release == a.Target && s.fresh == nil:
+			s.fresh = r
+		default:
+			s.old = append(s.old, r)
+		}
+	}
+	return p
+}
+
+func (p *position) rolling() bool { return p.Target != p.Current && !p.Stopped }
+
+// held reports whether the rollout may not begin to replace a replica. Missing ones are of the current release then.
+func (p *position) held() bool { return p.rolling() && (p.Paused || !p.Prepared) }
+
+// judge ends a rollout whose replica or job has failed, and notes a job that has succeeded.
+func (p *position) judge() []Step {
+	if !p.rolling() {
+		return nil
+	}
+	for number, s := range p.slots {
+		switch r := s.fresh; {
+		case r == nil, number == 0 && p.Prepared:
+		case r.Done:
+			return []Step{{Kind: Prepare, ID: r.ID}}
+		case r.Failed:
+			return []Step{{Kind: Fail, ID: r.ID}}
+		}
+	}
+	return nil
+}
+
+// retire removes the replicas that are no longer needed.
+func (p *position) retire() (steps []Step) {
+	remove := func(r *Replica) { steps = append(steps, Step{Kind: Retire, ID: r.ID}) }
+	for _, r := range p.surplus {
+		remove(r)
+	}
+	jobs := &p.slots[0]
+	if job := jobs.fresh; job != nil && (p.Prepared || job.Dead) {
+		remove(job)
+	}
+	for _, job := range jobs.old {
+		// The job of a release that was overtaken may be half-way through a migration, so it continues.
+		if job.Done || job.Failed || job.Dead || !p.rolling() {
+			remove(job)
+		}
+	}
+	for _, s := range p.slots[1:] {
+		if s.fresh != nil && s.fresh.Dead {
+			remove(s.fresh)
+		}
+		kept := p.keeper(&s)
+		for _, r := range s.old {
+			if r != kept {
+				remove(r)
+			}
+		}
+	}
+	return steps
+}
+
+// keeper returns the old replica that has to stay until its replacement is ready, or nil.
+func (p *position) keeper(s *slot) (kept *Replica) {
+	if s.fresh != nil && s.fresh.Ready {
+		return nil
+	}
+	for _, r := range s.old {
+		needed := r.Serving || p.held() && r.Release == p.Current
+		if needed && !r.Dead && (kept == nil || r.Ready && !kept.Ready) {
+			kept = r
+		}
+	}
+	return kept
+}
+
+// admit lets stable replicas get requests. retire has removed the ones that should get none.
+func (p *position) admit() (steps []Step) {
+	for _, s := range p.slots[1:] {
+		for _, r := range append(slices.Clone(s.old), s.fresh) {
+			if r != nil && r.Stable && !r.Serving {
+				steps = append(steps, Step{Kind: Admit, ID: r.ID})
+			}
+		}
+	}
+	return steps
+}
+
+// start creates the job, the missing replicas, and as many replacements as Surge allows.
+func (p *position) start() (steps []Step) {
+	add := func(number, release int) {
+		steps = append(steps, Step{Kind: Start, Number: number, Release: release})
+	}
+	if jobs := &p.slots[0]; p.rolling() && !p.Prepared && !p.Paused && jobs.live()+jobs.ending == 0 && !p.NoRoom[0] {
+		add(0, p.Target)
+	}
+	release := p.Target
+	if p.held() {
+		release = p.Current
+	}
+	if release == 0 {
+		return steps
+	}
+	extra := 0
+	for _, s := range p.slots[1:] {
+		extra += max(s.live()+s.ending-1, 0)
+	}
+	for number, s := range p.slots {
+		// Without surge, a replica takes over the volumes and the room of its predecessor.
+		if number > 0 && s.live() == 0 && (p.Surge > 0 || s.ending == 0) && !p.NoRoom[number] {
+			add(number, release)
+			extra += min(s.ending, 1)
+		}
+	}
+	for _, number := range p.outdated() {
+		if extra < p.Surge && !p.NoRoom[number] {
+			add(number, release)
+			extra++
+		}
+	}
+	return steps
+}
+
+// outdated returns the numbers of the old replicas whose replacement can begin. Ready ones come last.
+func (p *position) outdated() []int {
+	if p.held() || p.Target == 0 {
+		return nil
+	}
+	var ready, others []int
+	for number, s := range p.slots {
+		switch {
+		case number == 0 || s.fresh != nil || len(s.old) == 0:
+		case s.old[0].Ready:
+			ready = append(ready, number)
+		default:
+			others = append(others, number)
+		}
+	}
+	return append(others, ready...)
+}
+
+// stopFirst removes old replicas before their replacements start, as far as Unavailable allows.
+func (p *position) stopFirst() (steps []Step) {
+	if p.Unavailable == 0 {
+		return nil
+	}
+	ready, serving := 0, 0
+	for _, s := range p.slots[1:] {
+		all := append(slices.Clone(s.old), s.fresh)
+		if slices.ContainsFunc(all, func(r *Replica) bool { return r != nil && r.Ready }) {
+			ready++
+		}
+		if slices.ContainsFunc(all, func(r *Replica) bool { return r != nil && r.Serving }) {
+			serving++
+		}
+	}
+	// Replicas that never had room do not count as unavailable.
+	floor := min(max(p.Baseline, serving), p.Replicas) - p.Unavailable
+	for _, number := range p.outdated() {
+		r := p.slots[number].old[0]
+		if r.Unreachable || r.Ready && ready <= floor || len(steps) == p.Unavailable {
+			continue
+		}
+		if r.Ready {
+			ready--
+		}
+		steps = append(steps, Step{Kind: Retire, ID: r.ID})
+	}
+	return steps
+}
+
+// conclude completes the rollout, or fails it at its deadline. Replicas without room keep it neither from completing
+// nor, in an app's first rollout, from waiting.
+func (p *position) conclude() []Step {
+	if !p.rolling() {
+		return nil
+	}
+	ready, open := 0, 0
+	for number, s := range p.slots {
+		switch {
+		case number == 0:
+			if !p.Prepared && !p.NoRoom[0] {
+				open++
+			}
+		case s.fresh != nil && s.fresh.Ready:
+			ready++
+		case s.live() > 0 || p.Prepared && !p.NoRoom[number]:
+			open++
+		}
+	}
+	switch {
+	case p.Prepared && open == 0 && ready >= min(max(p.Baseline, 1), p.Replicas):
+		return []Step{{Kind: Complete}}
+	case p.Overdue && !p.Paused && (open > 0 || p.Current != 0):
+		return []Step{{Kind: Fail}}
+	}
+	return nil
+}

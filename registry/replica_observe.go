@@ -1,0 +1,171 @@
+package registry
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/rollout"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// replaceAfter is the time between the end of a replica and its replacement. It slows a replica that cannot start.
+const replaceAfter = 10 * time.Second
+
+// observedApp is an app with its replicas at one moment.
+type observedApp struct {
+	app      *muster.App
+	target   *muster.Release // nil: none
+	state    rollout.App
+	services map[string]*muster.Service // by id
+	failures map[string]string          // why a replica has failed, by id
+	refusals map[int]string             // why a replica has no room, by number
+	due      time.Duration              // until the passing of time alone changes the state; 0: never
+}
+
+// observeApp translates the state of the registry into the input of rollout.Next.
+func (r *Registry) observeApp(v View, a *muster.App) *observedApp {
+	o := &observedApp{
+		app: a, target: v.Release(a.ID, a.TargetRelease),
+		services: map[string]*muster.Service{}, failures: map[string]string{}, refusals: map[int]string{},
+		state: rollout.App{
+			Replicas: a.Replicas, Stopped: a.Desired != muster.WantRunning, Paused: a.Paused,
+			Target: a.TargetRelease, Current: a.CurrentRelease, Baseline: a.Baseline,
+			Surge: a.Rollout.Surge, Unavailable: a.Rollout.Unavailable, NoRoom: map[int]bool{},
+		},
+	}
+	o.state.Prepared = o.target == nil || o.target.Prepared
+	r.stopwatches.read(a.ID, func(l *laps) {
+		o.state.Overdue = a.RollsOut() && !a.Paused && l.elapsed(string(a.ID), a.ProgressAt, a.Rollout.Deadline)
+		for s := range v.ReplicasOf(a.ID) {
+			i := v.AnyInstance(s.InstanceID)
+			if i == nil || i.Status == muster.Terminated {
+				continue
+			}
+			replica := observeReplica(v, s, i, l)
+			if why := failure(s, i); why != "" && !replica.Ending {
+				replica.Failed, o.failures[replica.ID] = true, why
+			}
+			o.services[replica.ID], o.state.Have = s, append(o.state.Have, replica)
+		}
+		o.due = l.next
+	})
+	return o
+}
+
+func observeReplica(v View, s *muster.Service, i *muster.Instance, l *laps) rollout.Replica {
+	n := v.NodeByUID(i.NodeUID)
+	out := rollout.Replica{
+		ID: string(s.ID), Number: s.Replica.Number, Release: s.Replica.Release, Serving: s.Replica.Serving,
+		Ending:      s.Desired == muster.WantTerminated || s.Gone() || i.Desired == muster.WantTerminated,
+		Unreachable: n == nil || n.Status != muster.Healthy,
+	}
+	if out.Ending {
+		return out
+	}
+	out.Done = out.Number == 0 && succeeded(s)
+	if since, ended := endOf(s, i); ended {
+		out.Dead = l.elapsed(string(i.ID), since, replaceAfter)
+	}
+	if out.Number == 0 || unhealthy(v, s) != "" || i.Desired != muster.WantRunning {
+		return out
+	}
+	// A node that has not reported to this server yet may know of a crash.
+	if !out.Serving && v.Allocation(n.UID).ReportSequence > 0 {
+		out.Stable = l.elapsed(out.ID, healthySince(s), s.StableFor)
+	}
+	out.Ready = unstable(v, s) == "" && (v.HasEntries(s.ID) || len(s.RegisterWhenStable) == 0)
+	return out
+}
+
+func succeeded(s *muster.Service) bool {
+	return s.Status == muster.ServiceStopped && s.Desired == muster.WantRunning && s.ExitCode != nil && *s.ExitCode == 0
+}
+
+// healthySince returns when a healthy service started or the last of its checks became OK. It changes with each flap.
+func healthySince(s *muster.Service) time.Time {
+	since := *cmp.Or(s.StartedAt, &s.CreatedAt)
+	for _, c := range s.CheckResults {
+		if c.Since != nil {
+			since = later(since, *c.Since)
+		}
+	}
+	return since
+}
+
+// endOf reports whether nothing will start a replica again, and since when. A service that has ended as its restart
+// policy permits stays as it is.
+func endOf(s *muster.Service, i *muster.Instance) (since time.Time, ended bool) {
+	endless := s.Restart.When == muster.RestartAlways && s.Restart.Attempts < 0
+	switch {
+	case i.Status == muster.Lost:
+		return time.Time{}, true
+	case i.Status == muster.Failed, i.Status == muster.Stopped:
+		return *cmp.Or(i.EndedAt, &s.CreatedAt), true
+	case s.Status == muster.ServiceFailed && endless,
+		s.Status == muster.ServiceStopped && s.Desired == muster.WantStopped:
+		return *cmp.Or(s.EndedAt, &s.CreatedAt), true
+	}
+	return time.Time{}, false
+}
+
+// failure returns what has happened to a replica that speaks against its release, or "".
+func failure(s *muster.Service, i *muster.Instance) string {
+	ended := s.Status == muster.ServiceFailed || s.Status == muster.ServiceStopped ||
+		s.Status == muster.ServiceRestarting
+	switch {
+	case s.Desired != muster.WantRunning || i.Desired != muster.WantRunning:
+		return ""
+	case i.Status == muster.Failed:
+		return "its instance has failed: " + i.StatusReason
+	case s.Replica.Number == 0 && succeeded(s):
+		return ""
+	case ended:
+		return cmp.Or(s.StatusReason, "it has ended")
+	case s.Restarts > 0 && s.ExitCode != nil:
+		return fmt.Sprintf("it ended with status %d", *s.ExitCode)
+	case s.Restarts > 0:
+		return "it ended and was started again"
+	case s.Replica.Flapped != "":
+		return "it did not stay healthy for " + s.StableFor.String() + ": " + s.Replica.Flapped
+	case s.Replica.Serving && s.Status == muster.ServiceRunning && s.Health == muster.HealthBad:
+		return "it turned UNHEALTHY: " + s.HealthReason
+	}
+	return ""
+}
+
+// observedReplica returns the place of a service in its app after a report. next has the report applied.
+func observedReplica(s, next *muster.Service, m *muster.ServiceReportInput) *muster.Replica {
+	if s.Replica == nil {
+		return nil
+	}
+	replica := *s.Replica
+	replica.Forwarded = replica.Forwarded || m.Forwarded
+	fell := s.Health == muster.HealthOK && (next.Health == muster.HealthBad || next.Health == muster.HealthWarning)
+	if fell && !replica.Serving && replica.Number > 0 && replica.Flapped == "" {
+		replica.Flapped = cmp.Or(next.HealthReason, next.StatusReason, "it was "+string(next.Health))
+	}
+	return &replica
+}
+
+// withheld returns why a healthy replica gets no requests yet, or "".
+func withheld(s *muster.Service) string {
+	switch {
+	case s.Replica == nil:
+		return ""
+	case !s.Replica.Serving:
+		return "it has not been healthy for " + s.StableFor.String() + " yet"
+	case s.SharedPort() != "" && !s.Replica.Forwarded:
+		return "its node is adding it to the port of its app"
+	}
+	return ""
+}
+
+// nodeName returns the name of a service's node.
+func nodeName(v View, s *muster.Service) muster.NodeID {
+	if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n != nil {
+		return n.ID
+	}
+	return "a node that is gone"
+}

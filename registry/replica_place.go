@@ -1,0 +1,177 @@
+package registry
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/scheduler"
+)
+
+// namedRefusals limits the number of nodes whose reasons the status of an app names.
+const namedRefusals = 5
+
+// placer starts the replicas of an app within one commit. A replica returns to the node of its predecessor if it can.
+// Otherwise it goes to a node with the fewest replicas of the app.
+type placer struct {
+	r    *Registry
+	app  *muster.App
+	home map[int]muster.NodeUID // of the last replica with each number
+	on   map[muster.NodeUID]int // how many of these homes each node has
+	// refused has the reasons why replicas did not fit, by the node to which they were bound.
+	refused map[muster.NodeUID]string
+}
+
+func (r *Registry) newPlacer(v View, a *muster.App) *placer {
+	p := &placer{r, a, map[int]muster.NodeUID{}, map[muster.NodeUID]int{}, map[muster.NodeUID]string{}}
+	serves := map[int]bool{}
+	for s := range v.ReplicasOf(a.ID) {
+		number, live := s.Replica.Number, s.Desired == muster.WantRunning && !s.Gone()
+		if number == 0 || number > a.Replicas || serves[number] && !live {
+			continue
+		}
+		serves[number] = live
+		p.home[number] = state.NodeOf(v.AnyInstance(s.InstanceID))
+	}
+	for _, uid := range p.home {
+		p.on[uid]++
+	}
+	return p
+}
+
+// start creates a replica and returns its node. If it does not fit, start writes nothing and returns the reason.
+func (p *placer) start(v View, w *Writes, release *muster.Release, number int) (*muster.Node, string) {
+	s, i, err := p.r.newReplica(v, release, number)
+	if err != nil {
+		return nil, err.Error()
+	}
+	need := need(v, i, s)
+	if home := v.NodeByUID(p.home[number]); s.SharedPort() != "" && i.PinnedNode == "" && keepsPort(v, home, i, s) {
+		need.Pinned = home.UID
+	}
+	cacheable := number > 0 && len(release.OwnVolumes()) == 0
+	if reason, known := p.refused[need.Pinned]; known && cacheable && p.app.Rollout.Unavailable == 0 {
+		return nil, reason
+	}
+	verdict := p.r.settle(v, i, p.choose(v, need, s))
+	if verdict.Node == nil {
+		reason := refusalText(verdict, v.NodeByUID(need.Pinned))
+		if cacheable {
+			p.refused[need.Pinned] = reason
+		}
+		return nil, reason
+	}
+	if err := p.r.attach(v, s, i); err != nil {
+		return nil, fmt.Sprintf("%s: %v", verdict.Node.ID, err)
+	}
+	w.Assign(i, "launched for the app "+p.app.Name)
+	w.AssignService(s, fmt.Sprintf("deployed for release %d of %s", release.Number, p.app.Name))
+	if number > 0 {
+		p.on[p.home[number]]--
+		p.home[number] = verdict.Node.UID
+		p.on[verdict.Node.UID]++
+	}
+	return verdict.Node, ""
+}
+
+// keepsPort reports whether a replica must stay on a node because clients use the app's fixed port there.
+func keepsPort(v View, home *muster.Node, i *muster.Instance, s *muster.Service) bool {
+	if home == nil || home.Status != muster.Healthy || !home.Schedulable || !home.Labels.Matches(i.NodeSelector) {
+		return false
+	}
+	holder := v.PortHolder(home.UID, *s.Publish)
+	return holder != nil && state.SharePort(holder, s)
+}
+
+// choose asks the scheduler for the home of the replica, then for nodes with more and more replicas of the app.
+func (p *placer) choose(v View, need scheduler.Ask, s *muster.Service) scheduler.Verdict {
+	home, refuse := p.home[s.Replica.Number], need.Refuse
+	others := func(n *muster.Node) int {
+		if n.UID == home {
+			return p.on[n.UID] - 1
+		}
+		return p.on[n.UID]
+	}
+	need.Refuse = func(n *muster.Node) string {
+		if s.SharedPort() != "" && others(n) >= muster.MaxSharedPort {
+			return fmt.Sprintf("%d replicas share its port %d already", muster.MaxSharedPort, s.Publish.Port)
+		}
+		return refuse(n)
+	}
+	if need.Pinned != "" {
+		return p.r.choose(v, need)
+	}
+	if at := need; home != "" {
+		at.Pinned = home
+		if n := scheduler.Choose(at, emptiest(v, home), p.r.opts.Scheduler); n != nil {
+			return scheduler.Verdict{Node: n}
+		}
+	}
+	levels := append(slices.Collect(maps.Values(p.on)), 0)
+	slices.Sort(levels)
+	for _, most := range slices.Compact(levels) {
+		sparse := state.Where(emptiest(v, ""), func(c scheduler.Candidate) bool { return others(c.Node) <= most })
+		if n := scheduler.Choose(need, sparse, p.r.opts.Scheduler); n != nil {
+			return scheduler.Verdict{Node: n}
+		}
+	}
+	return p.r.choose(v, need)
+}
+
+// newReplica returns the service and the instance of a replica, without a node.
+func (r *Registry) newReplica(
+	v View, release *muster.Release, number int,
+) (*muster.Service, *muster.Instance, error) {
+	in := release.Replica(number)
+	launch := in.Launch()
+	s, i := r.deployed(v, &in), r.newInstance(v, &launch)
+	s.OwnsInstance, s.FixedPort = true, s.Publish != nil && s.Publish.Port != 0
+	s.Replica = &muster.Replica{AppID: release.AppID, Release: release.Number, Number: number}
+	i.ImageDigest = release.ImageDigest
+	if launch.NodeID != nil {
+		n := v.LiveNode(*launch.NodeID)
+		if n == nil {
+			return nil, nil, noNode(*launch.NodeID)
+		}
+		i.PinnedNode = n.UID
+	}
+	if release.KeepsData() && v.Holds(muster.Restored) {
+		return nil, nil, muster.Errorf(muster.Conflict, "the server was restored from a backup, and an UNKNOWN "+
+			"instance may use the app's volumes: see muster cluster health")
+	}
+	if release.OCI == nil {
+		return s, i, nil
+	}
+	i.ImageArchitectures, i.Labels = release.OCI.Architectures, release.OCI.Config.WithLabels(i.Labels)
+	if number == 0 {
+		return s, i, nil
+	}
+	owner := strings.ReplaceAll(muster.AppPath(v.App(release.AppID).Project, i.Name), "/", ".")
+	return s, i, addImageVolumes(v, i, owner, release.OwnVolumes())
+}
+
+// refusalText returns why no node fits. pinned is the only node that may, or nil.
+func refusalText(verdict scheduler.Verdict, pinned *muster.Node) string {
+	var texts []string
+	for _, refusal := range verdict.Refusals {
+		if pinned == nil || pinned.ID == refusal.NodeID {
+			texts = append(texts, fmt.Sprintf("%s: %s", refusal.NodeID, refusal.Reason))
+		}
+	}
+	if len(texts) == 0 {
+		return "no node is registered"
+	}
+	if more := len(texts) - namedRefusals; more > 0 {
+		texts = append(texts[:namedRefusals], fmt.Sprintf("%d more nodes do not fit", more))
+	}
+	return strings.Join(texts, "; ")
+}
+
+// stopFirstAdvice continues the reason why a replacement has no room beside the old replica.
+func stopFirstAdvice(a *muster.App) string {
+	return fmt.Sprintf(". To stop the old replica first, run muster deploy %s --unavailable 1",
+		muster.AppPath(a.Project, a.Name))
+}

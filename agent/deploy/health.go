@@ -259,3 +259,33 @@ func (u *unit) reportCheck(r muster.CheckRequest) error {
 	}
 	return c.checker.Report(r.Check, r.Status, r.Output)
 }
+
+// leaving is the progress of a replica that is taken out of its app's port for good.
+type leaving struct {
+	applied func() bool // whether the publisher has done it; nil: it was not asked yet
+	until   time.Time   // when the replica may be stopped; zero: not known yet
+}
+
+// handshakeTime is the time for which connections that were just forwarded to a replica can still reach it.
+const handshakeTime = 250 * time.Millisecond
+
+// leavePort withdraws the service and returns how much longer its process has to continue. An agent that learns of a
+// removal late finds the drain over, while the shared port still leads to the replica.
+func (u *unit) leavePort(w wanted) time.Duration {
+	if w.service.SharedPort == "" || w.service.Standby || u.down || !w.running {
+		u.withdraw()
+		return 0
+	}
+	if u.leaving.applied == nil {
+		u.publish(w) // so that withdrawing it is a change, also for an agent that has just started
+		u.withdraw()
+		u.leaving.applied = u.m.publisher.mark()
+	}
+	if !u.leaving.applied() {
+		return handshakeTime / 10
+	}
+	if u.leaving.until.IsZero() {
+		u.leaving.until = time.Now().Add(handshakeTime)
+	}
+	return max(time.Until(u.leaving.until), 0)
+}

@@ -20,6 +20,8 @@ type publisher struct {
 	wanted map[muster.ServiceID]Port
 	failed map[muster.ServiceID]string
 	tried  map[muster.ServiceID]Port // the last attempts, successful or not
+	// sets counts the changes of wanted, and done those that the last attempt has applied.
+	sets, done int
 }
 
 // set sets the node port of a service; nil: none.
@@ -40,7 +42,20 @@ func (p *publisher) set(id muster.ServiceID, port *Port) {
 		}
 		p.wanted[id] = *port
 	}
+	p.sets++
 	p.raise()
+}
+
+// mark returns a function that reports whether the changes so far have been applied, or have failed.
+func (p *publisher) mark() (applied func() bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	sets := p.sets
+	return func() bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return p.done >= sets
+	}
 }
 
 func (p *publisher) raise() {
@@ -90,6 +105,12 @@ func (p *publisher) run(ctx context.Context) error {
 // publish publishes the wanted ports, and reports whether all of them are published.
 func (p *publisher) publish(ctx context.Context) bool {
 	p.mu.Lock()
+	sets := p.sets
+	defer func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.done = max(sets, p.done)
+	}()
 	ports := make([]Port, 0, len(p.wanted))
 	for _, port := range p.wanted {
 		ports = append(ports, port)

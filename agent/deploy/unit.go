@@ -80,6 +80,7 @@ type unit struct {
 	dropped  bool      // the supervisor has been asked to remove the process
 	down     bool      // the process did not run when last examined
 	lastPID  int
+	leaving  leaving
 	attended driver.ProcessRef // the process that the supervisor manages; zero: none
 }
 
@@ -187,7 +188,9 @@ func (u *unit) remove(ctx context.Context, w wanted) time.Duration {
 	if wait := u.drain(w); wait > 0 {
 		return wait
 	}
-	u.withdraw()
+	if wait := u.leavePort(w); wait > 0 {
+		return wait
+	}
 	if u.m.supervisor != nil && !w.service.Announced {
 		if !u.dropped {
 			u.attended, u.dropped = w.ref(), true

@@ -70,7 +70,12 @@ http {
 
 func newProxies(t *testing.T) *proxies {
 	t.Helper()
-	h := newLightHosts(t)
+	return proxiesOf(newLightHosts(t))
+}
+
+// proxiesOf prepares the load balancers beside the server of h.
+func proxiesOf(h *hosts) *proxies {
+	t := h.t
 	p := &proxies{hosts: h, dir: t.TempDir(), get: &http.Client{Transport: h.net.transport(hostServer), Timeout: 10 * time.Second}, leaving: map[int]string{}}
 	t.Cleanup(p.get.CloseIdleConnections)
 	conf := p.write("nginx.conf", fmt.Sprintf(nginxConf, p.dir))

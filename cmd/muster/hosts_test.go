@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -30,6 +31,10 @@ type hosts struct {
 	light  []*lightNode
 	heavy  *heavyNode // nil: there is none
 	names  []string   // of the machines that have run
+
+	lights     int // how many light hosts there are
+	serverArgs []string
+	afterClose func() // called when all that is on the nodes has ended; may be nil
 }
 
 // heavyHost is the number of the host that systemd runs.
@@ -73,12 +78,19 @@ func newLightHosts(t *testing.T, options ...string) *hosts {
 // newHostServer is the switch and the server.
 func newHostServer(t *testing.T, options ...string) *hosts {
 	t.Helper()
-	h := &hosts{t: t, net: newNetwork(t, heavyHost-1), dir: t.TempDir(), log: newLogs(t)}
+	return newHostServerFor(t, heavyHost-1, options...)
+}
+
+// newHostServerFor is newHostServer for a number of light hosts.
+func newHostServerFor(t *testing.T, lights int, options ...string) *hosts {
+	t.Helper()
+	h := &hosts{t: t, net: newNetwork(t, lights), dir: t.TempDir(), log: newLogs(t), lights: lights}
 	sweepInstances()
-	h.server = h.net.start(hostServer, h.log, append([]string{
+	h.serverArgs = append([]string{
 		"server", "--data-dir", filepath.Join(h.dir, "server"), "--listen", "0.0.0.0:9000",
 		"--allowed-hosts", addressOf(hostServer), "--heartbeat-interval", "1s",
-	}, options...)...)
+	}, options...)
+	h.server = h.net.start(hostServer, h.log, h.serverArgs...)
 	key := firstKey(t, filepath.Join(h.dir, "server"))
 	api, err := client.New(client.Options{URL: "http://127.0.0.1:9000", Key: key, Transport: h.net.transport(hostServer)})
 	if err != nil {
@@ -94,7 +106,7 @@ func newHostServer(t *testing.T, options ...string) *hosts {
 func (h *hosts) startLight() {
 	h.t.Helper()
 	h.t.Cleanup(h.close)
-	for k := 1; k < heavyHost; k++ {
+	for k := 1; k <= cmp.Or(h.lights, heavyHost-1); k++ {
 		l := &lightNode{hosts: h, k: k, state: filepath.Join(h.dir, fmt.Sprint("light", k)), join: h.invite()}
 		command(h.t, "muster", "image", "build-minimal", "--state-dir", l.state)
 		h.light = append(h.light, l)
@@ -177,6 +189,9 @@ func (h *hosts) close() {
 	h.terminateAll(ctx)
 	for _, l := range h.light {
 		l.stop()
+	}
+	if h.afterClose != nil {
+		h.afterClose()
 	}
 	if left := instancesOf(h.net.id); len(left) > 0 {
 		h.t.Errorf("instances are left: %s", strings.Join(left, " "))
@@ -389,7 +404,8 @@ func sweepInstances() {
 			return fs.SkipDir // the tests in a fresh Debian have PIDs of another namespace, which look dead here
 		}
 		if err == nil && entry.IsDir() && strings.HasPrefix(entry.Name(), networkPrefix) {
-			pid, convErr := strconv.Atoi(strings.TrimPrefix(entry.Name(), networkPrefix))
+			digits, _, _ := strings.Cut(strings.TrimPrefix(entry.Name(), networkPrefix), "-")
+			pid, convErr := strconv.Atoi(digits)
 			if convErr == nil && syscall.Kill(pid, 0) != nil {
 				dead[entry.Name()] = true
 			}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -43,7 +44,7 @@ func newNetwork(t testing.TB, agents int) *network {
 		t.Fatal("this test makes networks: run it as root")
 	}
 	sweepNetworks()
-	n := &network{t: t, id: fmt.Sprint(networkPrefix, os.Getpid())}
+	n := &network{t: t, id: fmt.Sprintf("%s%d-%08x", networkPrefix, os.Getpid(), rand.Uint32())} // tests may overlap
 	t.Cleanup(func() {
 		for _, path := range namespaces(n.id) {
 			_ = exec.Command("ip", "netns", "del", filepath.Base(path)).Run()

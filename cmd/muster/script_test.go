@@ -31,6 +31,7 @@ import (
 
 // TestMain lets the scripts run this binary under the names of the programs.
 func TestMain(m *testing.M) {
+	flag.Bool(wholeApps, false, "make 20 updates under 100,000 requests in the tests of apps")
 	flag.Bool(idleMachine, false, "the machine does nothing else: hold tests to their limits in seconds")
 	flag.Duration(connectionsPause, 10*time.Second, "how long TestConnections pauses")
 	firewallFlags()

@@ -65,6 +65,12 @@ func present(v registry.View) map[string]string {
 	for e := range v.Entries() {
 		out[e.ObjectID()] = encoded(e)
 	}
+	for a := range v.Apps() {
+		out[string(a.ID)] = encoded(a)
+		for _, r := range v.Releases(a.ID) {
+			out[r.ID] = encoded(r)
+		}
+	}
 	return out
 }
 
@@ -212,7 +218,7 @@ func (c *cluster) judgeRequests() {
 	}
 	named := map[string]string{}
 	for _, row := range c.book.since(0) {
-		if row.Service != nil && row.Service.Process != "" {
+		if row.Service != nil && (row.Service.Process != "" || row.Service.Replica != nil) {
 			continue // found on a node that was forgotten and joined again: it is listed under another id
 		}
 		if s := row.Service; s != nil && named[s.Name] != "" && named[s.Name] != row.ObjectID {
@@ -291,6 +297,12 @@ func stored(s *muster.State) map[string]string {
 	}
 	for _, o := range s.Services {
 		out[string(o.ID)] = encoded(o)
+	}
+	for _, a := range s.Apps {
+		out[string(a.ID)] = encoded(a)
+	}
+	for _, r := range s.Releases {
+		out[r.ID] = encoded(r)
 	}
 	for _, e := range s.Entries {
 		out[e.ObjectID()] = encoded(e)

@@ -31,6 +31,9 @@ func (b *book) judgeServiceLocked(row *muster.Change, was *muster.Service) {
 		b.c.fault("revision %d: %s is %s, removed at %v", row.Revision, s.ID, s.Status, s.RemovedAt)
 	}
 	for _, other := range b.services {
+		if s.SharedPort() != "" && s.SharedPort() == other.SharedPort() {
+			continue
+		}
 		if other.ID != s.ID && !s.Gone() && !other.Gone() && samePort(s.Publish, other.Publish) && i.NodeUID != "" && b.nodeOfLocked(other) == i.NodeUID {
 			b.c.fault("revision %d: %s has the port %d of %s that %s has", row.Revision, s.ID, s.Publish.Port, i.NodeUID, other.ID)
 		}

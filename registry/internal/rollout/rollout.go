@@ -90,6 +90,7 @@ type position struct {
 	App
 	slots   []slot // by number; 0 has the jobs
 	surplus []*Replica
+	leaving int // surplus replicas that are being removed, on nodes that answer
 }
 
 func survey(a App) *position {
@@ -102,6 +103,8 @@ func survey(a App) *position {
 		if r.Number > a.Replicas || a.Stopped {
 			if !r.Ending {
 				p.surplus = append(p.surplus, r)
+			} else if !r.Unreachable {
+				p.leaving++
 			}
 			continue
 		}
@@ -143,7 +146,7 @@ func (p *position) judge() []Step {
 // retire removes the replicas that are no longer needed.
 func (p *position) retire() (steps []Step) {
 	remove := func(r *Replica) { steps = append(steps, Step{Kind: Retire, ID: r.ID}) }
-	for _, r := range p.surplus {
+	for _, r := range p.shed() {
 		remove(r)
 	}
 	jobs := &p.slots[0]
@@ -168,6 +171,34 @@ func (p *position) retire() (steps []Step) {
 		}
 	}
 	return steps
+}
+
+// shed returns the surplus replicas to remove now. Ready ones leave a third at a time, the highest numbers first,
+// because `muster render` refuses to drop more than half of the entries at once. The last ready replica stays.
+func (p *position) shed() (leave []*Replica) {
+	if p.Replicas == 0 {
+		return p.surplus
+	}
+	ready := 0
+	for _, r := range p.Have {
+		if r.Ready {
+			ready++
+		}
+	}
+	most := min(max(ready/3, 1), ready-1)
+	if p.leaving > 0 {
+		most = 0
+	}
+	slices.SortStableFunc(p.surplus, func(a, b *Replica) int { return b.Number - a.Number })
+	for _, r := range p.surplus {
+		if r.Ready {
+			most--
+		}
+		if !r.Ready || most >= 0 {
+			leave = append(leave, r)
+		}
+	}
+	return leave
 }
 
 // keeper returns the old replica that has to stay until its replacement is ready, or nil.

@@ -1,0 +1,42 @@
+// Command slowapp is a web server that starts and stops slowly and keeps connections open. It answers with $VERSION and
+// its host name. $FAULT makes it crash, stay unhealthy or flap.
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+func main() {
+	stop, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	fault := os.Getenv("FAULT")
+	host, _ := os.Hostname()
+	fmt.Println("starting with the password", os.Getenv("PASSWORD"))
+	time.Sleep(700 * time.Millisecond)
+	began := time.Now()
+	if fault == "crash" {
+		time.AfterFunc(1500*time.Millisecond, func() { log.Fatal("out of luck") })
+	}
+	http.HandleFunc("/health", func(w http.ResponseWriter, _ *http.Request) {
+		if fault == "sick" || fault == "flap" && int(time.Since(began).Seconds())/2%2 == 1 {
+			http.Error(w, "no database", http.StatusServiceUnavailable)
+		}
+	})
+	http.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/slow" {
+			time.Sleep(1500 * time.Millisecond)
+		}
+		fmt.Fprintln(w, os.Getenv("VERSION"), host)
+	})
+	server := &http.Server{Addr: ":8080"}
+	go func() { log.Print(server.ListenAndServe()) }()
+	<-stop.Done()
+	_ = server.Shutdown(context.Background())
+	time.Sleep(500 * time.Millisecond)
+}

@@ -1,0 +1,7 @@
+#!/usr/bin/env bash
+# 20 rolling updates and 20 scale-downs under at least 100,000 requests each, through nginx and HAProxy and through a
+# fixed port; then the simulation of apps with 1,000 seeds.
+set -euo pipefail
+PATH=$PATH:/usr/sbin
+go test ./cmd/muster -run='^TestApps_' -count=1 -v -timeout=1h -apps.whole
+go test ./internal/simulation -run='^TestApps$' -count=1 -timeout=3h -simulation.seeds=1000

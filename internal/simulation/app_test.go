@@ -1,0 +1,229 @@
+package simulation_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry"
+)
+
+// TestApps deploys, scales, pauses, rolls back, stops and removes apps in bad weather. Afterwards each app has exactly
+// the replicas that it should have, and the checks of every simulation hold.
+func TestApps(t *testing.T) {
+	first := flagged[int](flagFirst)
+	for seed := first; seed < first+flagged[int](flagSeeds); seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			var c *cluster
+			synctest.Test(t, func(t *testing.T) {
+				c = newCluster(t, uint64(seed), flagged[bool](flagLog))
+				c.playApps()
+			})
+			c.judged(t)
+			t.Log(c.releaseTally())
+		})
+	}
+}
+
+const appSecret = "a-secret-value"
+
+func (c *cluster) playApps() {
+	c.plan.nodes, c.plan.chaos = min(c.plan.nodes, 4), min(c.plan.chaos, 8*time.Minute)
+	var cancel context.CancelFunc
+	c.ctx, cancel = context.WithCancel(context.Background())
+	c.start()
+	for k := range c.plan.nodes {
+		n := c.newNode(k + 1)
+		n.joins, n.cpus, n.memory = 0, 8, 4096 // all replicas fit on any node
+		c.nodes = append(c.nodes, n)
+		c.background(n.supervise)
+	}
+	pass(time.Second)
+	people, leave := context.WithCancel(c.ctx)
+	for k := range c.plan.operators {
+		o := c.newOperator(k + 1)
+		c.background(func() {
+			for sleep(people, o.dice.span(0, c.plan.pause)) {
+				o.appWish(people)
+			}
+		})
+	}
+	c.rage()
+	leave()
+	for _, n := range c.nodes {
+		n.host.SetImages("minimal")
+	}
+	c.calm()
+	o := c.newOperator(0)
+	for a := range c.life.Load().View().Apps() {
+		o.app(c.ctx, "resume", a.ID, (*life).ResumeRollout)
+	}
+	pass(10 * time.Minute)
+	c.judgeApps()
+	c.judge()
+	cancel()
+	c.tasks.Wait()
+	c.stop()
+	for _, n := range c.nodes {
+		n.host.Close()
+	}
+}
+
+func (o *operator) appWish(ctx context.Context) {
+	id := pick(o.dice, []muster.AppID{"web", "web", "api"})
+	o.requests++
+	request := fmt.Sprintf("%s/%d", o.name, o.requests)
+	deployment := func(d *registry.Deployment, err error) (*muster.App, int64, error) {
+		if err != nil {
+			return nil, 0, err
+		}
+		return d.App, d.Revision, nil
+	}
+	switch wish := o.dice.below(24); {
+	case wish < 9:
+		in := o.appInput(string(id), request)
+		o.app(ctx, "deploy", id, func(l *life, ctx context.Context, _ muster.AppID) (*muster.App, int64, error) {
+			return deployment(l.DeployApp(ctx, in))
+		})
+	case wish < 13:
+		in := muster.ScaleAppInput{ID: id, Replicas: o.dice.below(6)}
+		o.app(ctx, "scale", id, func(l *life, ctx context.Context, _ muster.AppID) (*muster.App, int64, error) {
+			return l.ScaleApp(ctx, in)
+		})
+	case wish < 16:
+		in := muster.RollbackAppInput{ID: id, Release: pick(o.dice, []int{0, 0, 1, 2, 5}), RequestID: request}
+		o.app(ctx, "roll back", id, func(l *life, ctx context.Context, _ muster.AppID) (*muster.App, int64, error) {
+			return deployment(l.RollbackApp(ctx, in))
+		})
+	case wish < 17:
+		o.app(ctx, "restart", id, func(l *life, ctx context.Context, _ muster.AppID) (*muster.App, int64, error) {
+			return deployment(l.RestartApp(ctx, muster.RestartAppInput{ID: id, RequestID: request}))
+		})
+	case wish < 19:
+		o.app(ctx, "pause", id, (*life).PauseRollout)
+	case wish < 20:
+		o.app(ctx, "resume", id, (*life).ResumeRollout)
+	case wish < 21:
+		o.app(ctx, "stop", id, (*life).StopApp)
+	case wish < 22:
+		o.app(ctx, "start", id, (*life).StartApp)
+	case wish < 23:
+		o.instance(ctx, "terminate", terminate)
+	case o.dice.chance(0.4):
+		o.app(ctx, "remove", id, (*life).RemoveApp)
+	}
+}
+
+// appInput returns a release, which may be bound to fail. The label "bad" says so.
+func (o *operator) appInput(name, request string) muster.DeployAppInput {
+	in := muster.DeployAppInput{
+		Name: name, RequestID: request, Replace: true, Replicas: new(o.dice.within(1, 4)),
+		Env: muster.Map{"TOKEN": appSecret + request},
+		RolloutSettings: muster.RolloutSettings{
+			Surge: new(o.dice.below(3)), Unavailable: pick(o.dice, []*int{nil, nil, new(1), new(2)}),
+			Deadline: new(o.dice.span(30*time.Second, 2*time.Minute)),
+		},
+		AppSettings: muster.AppSettings{
+			Type: new(muster.Nano), Command: pick(o.dice, [][]string{{"idle"}, {"idle"}, {"stubborn"}}), Port: new(80),
+			Checks:    []muster.Check{{Name: "up", Kind: muster.ExecCheck, Command: []string{"exit", "0", ""}}},
+			StableFor: new(o.dice.span(0, 10*time.Second)),
+		},
+	}
+	if o.dice.chance(0.6) {
+		in.Publish = &muster.Published{Protocol: muster.TCP, Port: pick(o.dice, []int{0, 8000 + int(name[0])})}
+	}
+	if o.dice.chance(0.3) {
+		in.BeforeDeploy = []string{"exit", "0", "migrated"}
+	}
+	switch o.dice.below(12) {
+	case 0:
+		in.Command = []string{"exit", "3", appSecret + request}
+	case 1:
+		in.Checks[0].Command[1] = "2"
+	case 2:
+		in.BeforeDeploy = []string{"exit", "1", "no database"}
+	default:
+		return in
+	}
+	if in.Labels = (muster.Map{"bad": "yes"}); in.Command[0] == "exit" {
+		in.Command[2], in.StableFor = "oh", new(5*time.Second)
+	}
+	return in
+}
+
+func (o *operator) app(ctx context.Context, what string, id muster.AppID, do func(*life, context.Context, muster.AppID) (*muster.App, int64, error)) {
+	out, ok := insist(ctx, o, what, []muster.Code{muster.NotFound, muster.Conflict, muster.Invalid},
+		func(ctx context.Context, l *life) (*muster.App, int64, error) { return do(l, ctx, id) })
+	if a := out.object; ok {
+		o.c.note("%s: %s %s: %d replicas of release %d, %s", o.name, what, id, a.Replicas, a.TargetRelease, a.Desired)
+		o.c.book.told(what, string(a.ID), a.Revision, a)
+	}
+}
+
+// judgeApps judges the end, and that no change has admitted a bad release or revealed a variable.
+func (c *cluster) judgeApps() {
+	c.look()
+	v := c.life.Load().View()
+	for a := range v.Apps() {
+		c.judgeApp(v, a)
+	}
+	for s := range v.Services() {
+		if s.Replica != nil && !s.Gone() && v.App(s.Replica.AppID) == nil {
+			c.fault("%s is left of the removed %s", s.ID, s.Replica.AppID)
+		}
+	}
+	bad := map[string]bool{}
+	for _, row := range c.book.since(0) {
+		if strings.Contains(row.Object+row.Reason, appSecret) {
+			c.fault("revision %d has the value of a variable", row.Revision)
+		}
+		if row.Release != nil {
+			bad[row.Release.ID] = row.Release.Spec.Labels["bad"] != ""
+		}
+		if s := row.Service; s != nil && s.Replica != nil && (s.Replica.Serving || !s.NeverPublished) &&
+			bad[muster.ReleaseID(s.Replica.AppID, s.Replica.Release)] {
+			c.fault("revision %d: %s of a bad release gets requests", row.Revision, s.ID)
+		}
+	}
+}
+
+func (c *cluster) judgeApp(v registry.View, a *muster.App) {
+	var have, want []string
+	for s := range v.ReplicasOf(a.ID) {
+		if !s.Gone() {
+			have = append(have, fmt.Sprint(s.Name, " of ", s.Replica.Release, ", published: ", v.HasEntries(s.ID)))
+		}
+	}
+	status, release := muster.AppRunning, v.Release(a.ID, a.TargetRelease)
+	switch {
+	case a.Desired == muster.WantStopped:
+		status = muster.AppStopped
+	case release == nil: // replicas that served when its first release failed stay
+		status, want = muster.AppFailed, have
+	default:
+		for n := range a.Replicas {
+			want = append(want, fmt.Sprint(muster.ReplicaName(a.Name, n+1), " of ", a.TargetRelease, ", published: true"))
+		}
+	}
+	slices.Sort(have)
+	if a.Status != status || !slices.Equal(have, want) || a.RollsOut() && status != muster.AppStopped {
+		c.fault("%s should be %s with %q; it has %q and is %+v", a.ID, status, want, have, a)
+	}
+}
+
+// releaseTally says how the rollouts of a run have ended.
+func (c *cluster) releaseTally() string {
+	ends := map[string]int{}
+	for _, row := range c.book.since(0) {
+		if row.Release != nil && row.Status != row.PreviousStatus {
+			ends[row.Status]++
+		}
+	}
+	return fmt.Sprint(ends)
+}

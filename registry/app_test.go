@@ -1,0 +1,299 @@
+package registry_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// farm is a registry with nodes that run whatever they are assigned, and report it as healthy when asked to.
+type farm struct {
+	*world
+	t        *testing.T
+	nodes    []*muster.Node
+	sequence int64
+}
+
+// newFarm joins one node for each amount of memory.
+func newFarm(t *testing.T, memory ...int) *farm {
+	f := &farm{world: open(t, setup{}), t: t}
+	for k, mb := range memory {
+		in := nodeInput(fmt.Sprint("n", k+1), 64, mb)
+		in.Features = muster.Features()
+		out, err := f.RegisterNode(ctx, in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.nodes = append(f.nodes, out.Node)
+	}
+	return f
+}
+
+func (f *farm) reportAll() {
+	f.sequence++
+	for _, n := range f.nodes {
+		wanted, err := f.Assignments(ctx, n.UID, n.Incarnation)
+		if err != nil {
+			f.t.Fatal(err)
+		}
+		in := muster.ReportInstancesInput{
+			UID: n.UID, Incarnation: n.Incarnation, Sequence: f.sequence, Epoch: wanted.Epoch, AppliedRevision: wanted.DesiredRevision,
+		}
+		for _, i := range wanted.Instances {
+			m := muster.InstanceReportInput{Machine: i.Machine, Epoch: wanted.Epoch, ID: i.ID, Generation: i.Generation, Status: muster.Running}
+			for _, s := range i.Services {
+				r := muster.ServiceReportInput{
+					ID: s.ID, Generation: s.Generation, Status: muster.ServiceRunning, Health: muster.HealthOK,
+					Forwarded: s.SharedPort != "" && !s.Standby, Record: s.Record,
+				}
+				for _, c := range s.Checks {
+					r.Checks = append(r.Checks, muster.CheckResult{Name: c.Name, Status: muster.CheckOK})
+				}
+				if s.Desired == muster.WantRunning {
+					m.Services = append(m.Services, r)
+				}
+			}
+			if i.Desired == muster.WantRunning {
+				in.Instances = append(in.Instances, m)
+			}
+		}
+		if _, _, err := f.ReportInstances(ctx, in); err != nil {
+			f.t.Fatal(err)
+		}
+	}
+}
+
+// become reports until the app web has a status whose reason contains a text.
+func (f *farm) become(status muster.AppStatus, reason string) (a *muster.App) {
+	f.t.Helper()
+	defer func() {
+		if f.t.Failed() {
+			f.t.Logf("the app is %+v", a)
+		}
+	}()
+	eventually(f.t, fmt.Sprintf("web is %s: %s", status, reason), func() bool {
+		f.reportAll()
+		a = f.Seen(ctx).App("web")
+		return a.Status == status && strings.Contains(a.StatusReason, reason)
+	})
+	return a
+}
+
+func webApp(replicas int) muster.DeployAppInput {
+	return muster.DeployAppInput{Name: "web", Replicas: &replicas, Env: muster.Map{"A": "first", "B": "second"}, AppSettings: muster.AppSettings{
+		Command: []string{"serve"}, Port: new(80), MemLimitMB: new(256), StableFor: new(time.Duration),
+	}}
+}
+
+func (f *farm) deployApp(in muster.DeployAppInput) *registry.Deployment {
+	f.t.Helper()
+	in.Name = "web"
+	d, err := f.DeployApp(ctx, in)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	return d
+}
+
+func (f *farm) planned(in muster.DeployAppInput) (places []string) {
+	f.t.Helper()
+	in.Name = "web"
+	head := f.View().Head()
+	plan, err := f.PlanApp(ctx, in)
+	if err != nil || f.View().Head() != head {
+		f.t.Fatalf("the plan has failed or changed something: %v", err)
+	}
+	for _, p := range plan.Placements {
+		places = append(places, fmt.Sprint(p.Replica, " ", p.Action, " ", p.Node))
+	}
+	return places
+}
+
+func same[T any](t *testing.T, what string, want, got T) {
+	t.Helper()
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("%s (-want +got):\n%s", what, diff)
+	}
+}
+
+func TestDeployApp_KeepsWhatIsNotGiven(t *testing.T) {
+	f := newFarm(t, 4096)
+	first := f.deployApp(webApp(2)).Release.Spec
+	same(t, "the default check", muster.TCPCheck, first.Checks[0].Kind)
+	entry := first.RegisterWhenStable[0]
+	same(t, "the default entry", "main tcp web", fmt.Sprint(entry.Cluster, " ", entry.Protocol, " ", entry.Service))
+
+	d := f.deployApp(muster.DeployAppInput{Env: muster.Map{"A": "changed", "C": "third"}, RemoveEnv: []string{"B"}})
+	same(t, "changes", []muster.FieldChange{
+		{Field: "env.A", From: "(a value)", To: "(another value)"}, {Field: "env.B", From: "(a value)"}, {Field: "env.C", To: "(a value)"},
+	}, d.Changes)
+	same(t, "the service", first, d.Release.Spec)
+	same(t, "variables", muster.Map{"A": "changed", "C": "third"}, d.Release.Env)
+	same(t, "the first release", muster.ReleaseSuperseded, f.View().Release(d.App.ID, 1).Status)
+
+	d = f.deployApp(muster.DeployAppInput{Env: muster.Map{"A": "changed"}, Replicas: new(3), RolloutSettings: muster.RolloutSettings{Surge: new(2)}})
+	same(t, "the release after a change of the app alone", 2, d.Release.Number)
+
+	d = f.deployApp(muster.DeployAppInput{AppSettings: muster.AppSettings{Checks: []muster.Check{{Name: "up", Kind: muster.HTTPCheck}}}})
+	same(t, "the protocol with an HTTP check", "http", d.Release.Spec.RegisterWhenStable[0].Protocol)
+	d = f.deployApp(muster.DeployAppInput{Reset: []string{"checks"}})
+	same(t, "the service after a reset", first, d.Release.Spec)
+
+	d = f.deployApp(muster.DeployAppInput{Replace: true, AppSettings: muster.AppSettings{Command: []string{"work"}}})
+	same(t, "replicas, surge, port and variables after a replacement", []int{1, 1, 0, 0},
+		[]int{d.App.Replicas, d.App.Rollout.Surge, d.Release.Spec.Port, len(d.Release.Env)})
+}
+
+func TestDeployApp_OncePerRequestID(t *testing.T) {
+	f := newFarm(t, 4096)
+	in := webApp(1)
+	in.RequestID = "r"
+	f.deployApp(in)
+	f.deployApp(muster.DeployAppInput{Env: muster.Map{"A": "later"}})
+	again := f.deployApp(in)
+	same(t, "the release and the target", []int{1, 2}, []int{again.Release.Number, again.App.TargetRelease})
+	in.Replicas = new(2)
+	_, err := f.DeployApp(ctx, in)
+	wantCode(t, err, muster.Conflict)
+}
+
+func TestPlanApp_PlacesAsTheRolloutDoes(t *testing.T) {
+	f := newFarm(t, 4096, 512, 256)
+	planned := f.planned(webApp(4))
+	f.deployApp(webApp(4))
+	a := f.become(muster.AppRunning, "")
+	var placed []string
+	on := map[muster.NodeID]bool{}
+	for _, s := range f.ReplicasOf(a) {
+		n := f.View().NodeByUID(f.Instance(s.InstanceID).NodeUID).ID
+		placed, on[n] = append(placed, fmt.Sprint(s.Name, " START ", n)), true
+	}
+	same(t, "the places", planned, placed)
+	same(t, "nodes with a replica", 3, len(on))
+	same(t, "entries", 4, len(entries(t, f.world, "web")))
+}
+
+func TestApp_ReplicasWithoutRoomWait(t *testing.T) {
+	f := newFarm(t, 256, 256)
+	f.deployApp(webApp(4))
+	a := f.become(muster.AppDegraded, "2 replicas wait for room: n1: ")
+	if !strings.Contains(a.StatusReason, "; n2: ") || a.ReadyReplicas != 2 || a.CurrentRelease != 1 {
+		t.Errorf("the app is %+v", a)
+	}
+	f.nodes = append(f.nodes, f.join(t, "n3", 8, 4096))
+	f.become(muster.AppRunning, "")
+}
+
+func TestApp_AFixedPortKeepsItsNode(t *testing.T) {
+	f := newFarm(t, 256)
+	in := webApp(1)
+	in.Publish = &muster.Published{Port: 80, Protocol: muster.TCP}
+	f.deployApp(in)
+	f.become(muster.AppRunning, "")
+	roomy := nodeInput("n2", 8, 4096)
+	roomy.Features = muster.Features()
+	if _, err := f.RegisterNode(ctx, roomy); err != nil {
+		t.Fatal(err)
+	}
+	update := muster.DeployAppInput{Env: muster.Map{"A": "changed"}}
+	same(t, "the plan", []string{"web-1 WAIT "}, f.planned(update))
+	f.deployApp(update)
+	f.become(muster.AppDeploying, "To stop the old replica first, run muster deploy web --unavailable 1")
+	stopFirst := muster.DeployAppInput{RolloutSettings: muster.RolloutSettings{Unavailable: new(1)}}
+	same(t, "the plan", []string{"web-1 STOP_FIRST n1"}, f.planned(stopFirst))
+	f.deployApp(stopFirst)
+	a := f.become(muster.AppRunning, "")
+	same(t, "the release", 2, a.CurrentRelease)
+	same(t, "the node", f.nodes[0].UID, f.Instance(f.ReplicasOf(a)[0].InstanceID).NodeUID)
+}
+
+func TestRollbackApp_NeedsTheImage(t *testing.T) {
+	f := newFarm(t, 4096)
+	var digests []string
+	for _, digit := range []string{"1", "2", "3"} {
+		digest := "sha256:" + strings.Repeat(digit, 64)
+		if _, _, err := f.PutImage(ctx, muster.Image{Name: "shop", Digest: digest}); err != nil {
+			t.Fatal(err)
+		}
+		in := webApp(1)
+		in.Image, digests = new("shop"), append(digests, digest)
+		f.deployApp(in)
+		f.become(muster.AppRunning, "")
+	}
+	_, err := f.RollbackApp(ctx, muster.RollbackAppInput{ID: "web", Release: 1})
+	if wantCode(t, err, muster.Conflict); !strings.Contains(err.Error(), "shop (111111111111) of release 1 is no longer") {
+		t.Errorf("the error is %v", err)
+	}
+	if _, err := f.RestartApp(ctx, muster.RestartAppInput{ID: "web"}); err != nil {
+		t.Fatal(err)
+	}
+	f.become(muster.AppRunning, "")
+	if _, err := f.RollbackApp(ctx, muster.RollbackAppInput{ID: "web"}); err != nil {
+		t.Fatal(err)
+	}
+	a := f.become(muster.AppRunning, "")
+	same(t, "the image after a rollback", digests[1], f.Instance(f.ReplicasOf(a)[0].InstanceID).ImageDigest)
+	same(t, "the image of a deployment that names none", digests[1], f.deployApp(muster.DeployAppInput{RemoveEnv: []string{"A"}}).Release.ImageDigest)
+}
+
+func TestWatchHealth_HasAppsOnRequestOnly(t *testing.T) {
+	f := newFarm(t, 4096)
+	f.deployApp(webApp(0))
+	for kinds, want := range map[*muster.HealthFilter]bool{nil: false, {Kinds: []muster.ChangeKind{muster.KindApp}}: true} {
+		events, err := f.WatchHealth(muster.WithPrincipal(t.Context(), muster.PrincipalOf(ctx)), kinds, watch.Request{Initial: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := false
+		for e := <-events; e.Type != muster.EventSynced; e = <-events {
+			got = got || e.App != nil
+		}
+		same(t, fmt.Sprint("an app with the filter ", kinds), want, got)
+	}
+}
+
+func TestDeployApp_RefusesBadInput(t *testing.T) {
+	f := newFarm(t, 1024)
+	for field, change := range map[string]func(*muster.DeployAppInput){
+		"name":        func(in *muster.DeployAppInput) { in.Name = "svc" },
+		"project":     func(in *muster.DeployAppInput) { in.Project = "a/b" },
+		"replicas":    func(in *muster.DeployAppInput) { in.Replicas = new(muster.MaxReplicas + 1) },
+		"reset":       func(in *muster.DeployAppInput) { in.Reset = []string{"name"} },
+		"removeEnv":   func(in *muster.DeployAppInput) { in.RemoveEnv = []string{"A"} },
+		"command":     func(in *muster.DeployAppInput) { in.Command = nil },
+		"image":       func(in *muster.DeployAppInput) { in.Image = new("unknown") },
+		"unavailable": func(in *muster.DeployAppInput) { in.Surge, in.Unavailable = new(0), new(0) },
+		"deadline":    func(in *muster.DeployAppInput) { in.StableFor, in.Deadline = new(time.Minute), new(time.Minute) },
+	} {
+		in := webApp(1)
+		change(&in)
+		_, err := f.DeployApp(ctx, in)
+		wantField(t, err, field)
+	}
+	in := webApp(1)
+	in.MemLimitMB = new(2048)
+	_, err := f.DeployApp(ctx, in)
+	wantCode(t, err, muster.NoCapacity)
+	same(t, "the app", (*muster.App)(nil), f.Seen(ctx).App("web"))
+}
+
+// BenchmarkPlanApp places 500 replicas on 100 nodes, as the committer does for a new app.
+func BenchmarkPlanApp(b *testing.B) {
+	w := open(b, setup{})
+	for k := range 100 {
+		w.join(b, fmt.Sprint("n", k), 16, 8192)
+	}
+	for b.Loop() {
+		plan, err := w.PlanApp(ctx, webApp(muster.MaxReplicas))
+		if err != nil || plan.Placements[muster.MaxReplicas-1].Node == "" {
+			b.Fatal(err)
+		}
+	}
+}

@@ -49,7 +49,7 @@ type App struct {
 	// Requested has the settings of rollouts as the user gave them. Rollout has them with the defaults for the target.
 	Requested RolloutSettings `gorm:"column:requested;serializer:json" json:"-"`
 	Rollout   Rollout         `gorm:"column:rollout;serializer:json" json:"rollout"`
-	// Baseline is the number of replicas that served when the last rollout began.
+	// Baseline is the number of replicas that had room when the last rollout began.
 	Baseline int `gorm:"column:baseline" json:"-"`
 	// ProgressAt is the time of the rollout's last step. Its deadline counts from then.
 	ProgressAt time.Time `gorm:"column:progress_at" json:"-"`
@@ -60,6 +60,7 @@ type App struct {
 	// them.
 	ReadyReplicas   int       `gorm:"column:ready_replicas" json:"readyReplicas"`
 	UpdatedReplicas int       `gorm:"column:updated_replicas" json:"updatedReplicas"`
+	WaitingReplicas int       `gorm:"column:waiting_replicas" json:"waitingReplicas"` // for room
 	CreatedAt       time.Time `gorm:"column:created_at;autoCreateTime:false" json:"createdAt"`
 	// Revision is the revision of the last change.
 	Revision int64 `gorm:"column:revision" json:"revision"`

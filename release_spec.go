@@ -90,6 +90,7 @@ func (in DeployServiceInput) withDefaults() DeployServiceInput {
 	in.Type, in.CPULimit, in.MemLimitMB = nil, size.CPULimit, size.MemLimitMB
 	in.Env, in.SkipImageCheck, in.Restart = nil, false, new(in.Restart.WithDefaults())
 	in.SHA256 = cmp.Or(in.SHA256, UploadChecksum(in.DeployURL))
+	in.StopSignal = cmp.Or(in.StopSignal, "SIGTERM") // without one, a removal kills the process
 	in.Checks = slices.Clone(in.Checks)
 	for i := range in.Checks {
 		in.Checks[i] = in.Checks[i].WithDefaults()

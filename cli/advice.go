@@ -10,7 +10,7 @@ import (
 )
 
 // listAdvice matches the server's advice to list objects.
-var listAdvice = regexp.MustCompile(`see the list of (node|instance|service|image|volume|key|token)s\b`)
+var listAdvice = regexp.MustCompile(`see the list of (node|instance|service|image|volume|key|token|app)s\b`)
 
 // inCommandTerms replaces API terms in a message from the server with the matching flags and commands.
 func inCommandTerms(text string) string {

@@ -40,7 +40,7 @@ func (a *app) appVerbCommand(
 			if err != nil {
 				return err
 			}
-			return a.finishApp(c.Context(), api, o, w)
+			return a.finishApp(c.Context(), appWait{api: api, app: o, pauses: verb == "pause"}, w)
 		},
 	}
 	declareAppWait(c.Flags(), &w)
@@ -72,7 +72,7 @@ func (a *app) appScaleCommand() *cobra.Command {
 					a.warnOfWaiting(plan)
 				}
 			}
-			return a.finishApp(c.Context(), api, o, w)
+			return a.finishApp(c.Context(), appWait{api: api, app: o}, w)
 		},
 	}
 	declareAppWait(c.Flags(), &w)

@@ -219,6 +219,7 @@ func (d *appFlags) rollout(in *muster.DeployAppInput) error {
 		flag, _ := flagOfField(field)
 		fields[strings.ToLower(strings.TrimPrefix(flag, "--"))] = field
 	}
+	fields["upload"] = "deployUrl"
 	for _, word := range d.reset {
 		field := fields[strings.ToLower(strings.TrimPrefix(word, "--"))]
 		if slices.Contains(muster.AppSettingNames(), word) {

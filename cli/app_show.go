@@ -259,6 +259,9 @@ func (w *answer) app(ctx context.Context, api *client.Client) error {
 			w.advise("see muster why %s", s.ID)
 		}
 	}
+	if o.WaitingReplicas > 0 {
+		w.advise("add a node, free room on one, or use muster app scale %s", pathOf(o))
+	}
 	if len(d.Releases) > 0 && d.Releases[0].Status == muster.ReleaseFailed {
 		w.advise("see why release %d has failed, with muster app history %s", d.Releases[0].Number, pathOf(o))
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,8 +43,8 @@ func (a *app) finishDeployment(ctx context.Context, api *client.Client, d *clien
 }
 
 // finishApp waits if --wait is set, and prints the app.
-func (a *app) finishApp(ctx context.Context, api *client.Client, o *client.App, w waitFlags) error {
-	wait := appWait{api: api, app: o}
+func (a *app) finishApp(ctx context.Context, wait appWait, w waitFlags) error {
+	o := wait.app
 	failure := a.awaitApp(ctx, &wait, w)
 	if _, missed := errors.AsType[*waitError](failure); failure != nil && !missed {
 		return failure
@@ -62,7 +63,8 @@ func (a *app) awaitApp(ctx context.Context, wait *appWait, w waitFlags) error {
 	}
 	began, last := time.Now(), ""
 	return wait.run(ctx, w.timeout, func(o *client.App) {
-		text := fmt.Sprintf("%d/%d ready, %d updated  %s", o.ReadyReplicas, o.Replicas, o.UpdatedReplicas,
+		text := fmt.Sprintf("%d/%d ready, %d on release %d  %s", o.ReadyReplicas, o.Replicas, o.UpdatedReplicas,
+			cmp.Or(o.TargetRelease, o.LatestRelease),
 			oneLine(strings.TrimSuffix(string(o.Status)+": "+o.StatusReason, ": ")))
 		if text != last {
 			_, _ = fmt.Fprintf(a.std.Err, "%4.0fs  %s\n", time.Since(began).Seconds(), text)
@@ -76,6 +78,7 @@ type appWait struct {
 	api     *client.Client
 	app     *client.App     // the last known state
 	release *client.Release // to be rolled out; nil: none
+	pauses  bool            // the mutation has paused the rollout
 	gone    bool
 }
 
@@ -138,10 +141,14 @@ func (w *appWait) judge(ctx context.Context, requested *client.App) (done bool, 
 		return true, &waitError{fmt.Sprintf("%s is %s because of a later request", o.Name, o.Status)}
 	case w.release != nil && (o.TargetRelease != w.release.Number || o.Status == muster.AppRunning):
 		return w.judgeRelease(ctx)
+	case o.Status == muster.AppDegraded && o.WaitingReplicas > 0:
+		return true, &waitError{fmt.Sprintf("%s is DEGRADED: %s; add room, or scale it down", o.Name, o.StatusReason)}
+	case o.Status == muster.AppPaused && requested.Paused && !w.pauses:
+		return true, &waitError{fmt.Sprintf("%s: see muster app resume %s", o.StatusReason, pathOf(o))}
 	case o.Status == muster.AppFailed:
 		return true, &waitError{o.Name + " is FAILED: " + o.StatusReason}
 	}
-	paused := o.Status == muster.AppPaused && requested.Paused
+	paused := o.Status == muster.AppPaused && w.pauses
 	return o.Status == muster.AppRunning || o.Status == muster.AppStopped || paused, nil
 }
 
@@ -159,13 +166,17 @@ func (w *appWait) judgeRelease(ctx context.Context) (done bool, err error) {
 	switch r := w.release; {
 	case r.Status == muster.ReleaseCurrent, r.Status == muster.ReleaseReplaced:
 		return true, nil
+	case r.Status == muster.ReleaseRollingOut: // the app has no replicas, or is older than this answer
+		return w.app.Replicas == 0, nil
+	case r.Status == muster.ReleaseFailed && w.app.Status == muster.AppDeploying && w.app.LatestRelease == r.Number:
+		return false, nil // the app is returning to the release before
 	case r.Status != muster.ReleaseFailed:
 		return true, &waitError{fmt.Sprintf("%s was superseded: %s; see muster app history %s",
 			name, r.StatusReason, pathOf(w.app))}
 	case w.app.CurrentRelease == 0:
 		return true, &waitError{fmt.Sprintf("%s has failed: %s; correct it and deploy again", name, r.StatusReason)}
 	default:
-		return true, &waitError{fmt.Sprintf("%s has failed: %s; the app stays on release %d",
-			name, r.StatusReason, w.app.CurrentRelease)}
+		return true, &waitError{fmt.Sprintf("%s has failed: %s; the app is %s on release %d",
+			name, r.StatusReason, w.app.Status, w.app.CurrentRelease)}
 	}
 }

@@ -16,12 +16,22 @@ func isService(id string) bool { return naming.IsServiceID(id) }
 
 func isApp(id string) bool { return naming.IsAppID(id) }
 
-// orApp returns the id of the app with a name, or else missing. A server without apps has none.
-func orApp(ctx context.Context, api *client.Client, given string, missing error) (string, error) {
-	if o, err := api.App(ctx, muster.AppID(given)); err == nil {
-		return string(o.ID), nil
+// serviceInstanceOrApp does the same as serviceOrInstance for a command that takes apps too.
+func serviceInstanceOrApp(ctx context.Context, api *client.Client, given string) (string, error) {
+	id, err := serviceOrInstance(ctx, api, given)
+	missing := muster.CodeOf(err) == muster.NotFound
+	if id == given && err == nil || err != nil && !missing && !strings.Contains(given, "/") {
+		return id, err
 	}
-	return "", missing
+	o, noApp := api.App(ctx, muster.AppID(given))
+	switch {
+	case noApp != nil: // also for a server without apps
+		return id, err
+	case err == nil:
+		return "", muster.Errorf(muster.Conflict, "%s is the name of %s and of the app %s: use an id",
+			quote(given), id, o.ID)
+	}
+	return string(o.ID), nil
 }
 
 // serviceOrInstance resolves the argument of a command that takes both kinds to an id. NOT_FOUND: nothing has the name;
@@ -65,12 +75,9 @@ func anyObject(ctx context.Context, api *client.Client, given string) (string, e
 	if _, err := api.Node(ctx, given); muster.CodeOf(err) != muster.NotFound {
 		return given, err
 	}
-	id, err := serviceOrInstance(ctx, api, given)
+	id, err := serviceInstanceOrApp(ctx, api, given)
 	if muster.CodeOf(err) != muster.NotFound {
 		return id, err
-	}
-	if id, err := orApp(ctx, api, given, err); err == nil {
-		return id, nil
 	}
 	logged, err := api.Changes(ctx, client.ChangesInput{ObjectID: given, First: 1})
 	if err != nil || len(logged.Edges) > 0 {
@@ -103,11 +110,7 @@ func logID(ctx context.Context, api *client.Client, kinds, given string) (string
 		}
 		return string(o.ID), nil
 	}
-	id, err := serviceOrInstance(ctx, api, given)
-	if muster.CodeOf(err) == muster.NotFound {
-		return orApp(ctx, api, given, err)
-	}
-	return id, err
+	return serviceInstanceOrApp(ctx, api, given)
 }
 
 // suggestedNames collects the names of the objects whose ids completion suggests.

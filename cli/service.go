@@ -209,6 +209,9 @@ func (a *app) serviceShowCommand() *cobra.Command {
 
 func (a *app) printService(w io.Writer, s *client.Service) {
 	shown := []string{"id", string(s.ID), "name", s.Name, "status", string(s.Status), "reason", s.StatusReason, "health", healthText(s)}
+	if r := s.Replica; r != nil {
+		shown = append(shown, "replica of", fmt.Sprintf("%s, release %d", r.AppID, r.Release))
+	}
 	shown = append(shown, evidence(s.UnhealthyBecause, s.StatusReason)...)
 	shown = append(
 		shown,

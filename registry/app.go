@@ -200,10 +200,16 @@ func changeableApp(v View, id muster.AppID) (*muster.App, error) {
 func (r *Registry) order(w *Writes, a *muster.App, reason string) {
 	a.Status, a.StatusReason, a.ProgressAt = muster.AppDeploying, reason, state.Stamp(r.opts.Now())
 	switch a.Desired {
-	case muster.WantStopped:
-		a.Status = muster.AppStopping
 	case muster.WantTerminated:
 		a.Status = muster.AppRemoving
+	case muster.WantStopped:
+		a.Status = muster.AppStopping
+		w.Then(func(v View, w *Writes) error { // at once, so that a deployment that follows cannot undo the stop
+			for s := range v.ReplicasOf(a.ID) {
+				r.removeService(v, w, s, "its app is being stopped")
+			}
+			return nil
+		})
 	}
 	w.App(a, reason)
 }

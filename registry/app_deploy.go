@@ -100,6 +100,10 @@ func (r *Registry) deployApp(v View, w *Writes, in *muster.DeployAppInput, actor
 		}
 		base = v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
 	}
+	if before == nil && in.Image == nil && in.DeployURL == nil && in.Command == nil {
+		return nil, muster.InvalidField("command", "there is no app %s yet, and nothing says what it should run; "+
+			"give an image, files or a command, or see the list of apps", muster.AppPath(in.Project, in.Name))
+	}
 	release, err := r.merge(v, a, base, in)
 	if err != nil {
 		return nil, err
@@ -147,6 +151,9 @@ func (r *Registry) merge(
 	}
 	if in.DeployURL == nil && release.Spec.DeployURL != "" { // the download stays pinned too
 		release.Spec.SHA256 = cmp.Or(release.Spec.SHA256, base.Spec.SHA256)
+	}
+	if release.KeepsData() && !base.KeepsData() && in.Surge == nil {
+		requested.Surge = nil // it was not chosen for replicas that share a volume
 	}
 	if in.Replicas != nil {
 		a.Replicas = *in.Replicas
@@ -199,10 +206,12 @@ func (r *Registry) aim(v View, w *Writes, a *muster.App, release *muster.Release
 		old := v.Release(a.ID, a.TargetRelease).Clone()
 		old.Status, old.StatusReason = muster.ReleaseSuperseded, cause+" before this rollout completed"
 		w.Release(old, old.StatusReason)
-	} else {
+	} else if a.Status != muster.AppDeploying { // otherwise a replica may be missing for a moment
 		a.Baseline = 0
 	}
-	a.Baseline = max(a.Baseline, servingReplicas(v, a))
+	if a.Baseline = max(a.Baseline, placedReplicas(v, a)); a.Status == muster.AppStopping {
+		a.Baseline = 0
+	}
 	a.TargetRelease, a.Paused, a.Rollout = release.Number, false, a.Requested.For(release)
 	a.UpdatedReplicas = 0 // until reconcileApps counts them
 	if a.RollsOut() {
@@ -211,12 +220,14 @@ func (r *Registry) aim(v View, w *Writes, a *muster.App, release *muster.Release
 	}
 }
 
-func servingReplicas(v View, a *muster.App) int {
+// placedReplicas returns how many replica numbers have an instance on a healthy node.
+func placedReplicas(v View, a *muster.App) int {
 	numbers := map[int]bool{}
 	for s := range v.ReplicasOf(a.ID) {
-		if s.Replica.Serving && s.Desired == muster.WantRunning && !s.Gone() {
+		n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID)))
+		if s.Replica.Number > 0 && !s.Gone() && n != nil && n.Status == muster.Healthy {
 			numbers[s.Replica.Number] = true
 		}
 	}
-	return len(numbers)
+	return min(len(numbers), a.Replicas)
 }

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/muster-cloud/muster"
 )
@@ -96,11 +97,16 @@ func (p *placer) plan(w *Writes, release *muster.Release, number int, old []*mus
 			r.pretendEnded(w, old)
 			return nil
 		}
-		if replaces && settings.Unavailable == 0 {
-			out.Action, out.Reason = muster.WaitForRoom, out.Reason+stopFirstAdvice(p.app)
-			return nil
-		}
 		if replaces {
+			runs := slices.IndexFunc(old, func(s *muster.Service) bool { return s.Desired == muster.WantRunning })
+			if refusal := p.refuseInstead(v, release, old[runs]); refusal != "" {
+				out.Action, out.Reason = muster.WaitForRoom, refusal
+				return nil
+			}
+			if settings.Unavailable == 0 {
+				out.Action, out.Reason = muster.WaitForRoom, out.Reason+stopFirstAdvice(p.app)
+				return nil
+			}
 			out.Action = muster.RestartReplica
 		}
 		r.pretendEnded(w, old)

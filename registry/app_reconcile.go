@@ -165,18 +165,3 @@ func (r *Registry) lastWords(ctx context.Context, o *observedApp) string {
 	}
 	return checks.String() + muster.Storable(hideValues(log.String(), s.Env), muster.MaxOutputBytes)
 }
-
-// hideValues replaces the values of variables in a text by their names. Values of up to three bytes would match too
-// much.
-func hideValues(text string, env muster.Map) string {
-	longestFirst := func(a, b string) int { return cmp.Or(len(env[b])-len(env[a]), strings.Compare(a, b)) }
-	var pairs []string
-	for _, name := range slices.SortedFunc(maps.Keys(env), longestFirst) {
-		for _, part := range append([]string{env[name]}, strings.Split(env[name], "\n")...) { // a tail may cut a value
-			if len(part) > 3 {
-				pairs = append(pairs, part, "$"+name)
-			}
-		}
-	}
-	return strings.NewReplacer(pairs...).Replace(text)
-}

@@ -21,6 +21,7 @@ func (r *Registry) RollbackApp(ctx context.Context, in muster.RollbackAppInput) 
 	return r.redeploy(ctx, in.ID, in.RequestID, in, func(v View, w *Writes, a *muster.App) (*muster.Release, error) {
 		number := rollbackTarget(a, in.Release)
 		release := v.Release(a.ID, number)
+		latest := v.Release(a.ID, a.LatestRelease)
 		switch {
 		case number == 0:
 			return nil, muster.Errorf(muster.Conflict, "%s has no earlier release that ran: see its history", a.Name)
@@ -30,6 +31,13 @@ func (r *Registry) RollbackApp(ctx context.Context, in muster.RollbackAppInput) 
 				a.Name, number, muster.KeptReleases)}
 		case number == a.TargetRelease:
 			return release, nil
+		case in.Release == 0 && !a.RollsOut() && latest.Status != muster.ReleaseCurrent &&
+			latest.Status != muster.ReleaseReplaced:
+			return nil, muster.Errorf(muster.Conflict, "release %d did not complete, and %s is back on release "+
+				"%d: to go further back, name release %d", latest.Number, a.Name, a.CurrentRelease, number)
+		case !release.Prepared:
+			return nil, muster.Errorf(muster.Conflict,
+				"the beforeDeploy of release %d has never succeeded: deploy its settings again", number)
 		case noUpload != nil:
 			return nil, muster.Errorf(muster.Conflict,
 				"the uploaded files of release %d are no longer on the server: deploy them again", number)
@@ -73,6 +81,10 @@ func (r *Registry) RestartApp(ctx context.Context, in muster.RestartAppInput) (*
 		if a.TargetRelease == 0 {
 			return nil, noRelease(a)
 		}
+		if a.RollsOut() {
+			return nil, muster.Errorf(muster.Conflict,
+				"release %d of %s is being rolled out: wait for that, or roll it back", a.TargetRelease, a.Name)
+		}
 		release := v.Release(a.ID, a.TargetRelease).Clone()
 		release.RestartOf, a.Desired = release.Number, muster.WantRunning
 		r.addRelease(v, w, a, release, muster.PrincipalOf(ctx).Actor().Name)
@@ -91,7 +103,7 @@ func (r *Registry) redeploy(
 		return nil, err
 	}
 	// The type is part of the input, so that a rollback is not taken for the repetition of a restart.
-	request := r.newOnce(muster.PrincipalOf(ctx), requestID, fmt.Sprintf("%#v", input))
+	request := r.newOnce(muster.PrincipalOf(ctx), requestID, []any{fmt.Sprintf("%T", input), input})
 	return r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
 		before, err := changeableApp(v, id)
 		if err != nil {

@@ -29,10 +29,13 @@ func (r *Registry) updateApp(v View, w *Writes, o *observedApp) {
 			}
 		}
 	}
-	a.ReadyReplicas, a.UpdatedReplicas = len(ready), updated
+	a.ReadyReplicas, a.UpdatedReplicas, a.WaitingReplicas = len(ready), updated, len(o.refusals)
 	a.Status, a.StatusReason = o.status(v, updated)
+	if a.Status == muster.AppRunning {
+		a.Rollout = a.Requested.For(o.target) // failRollout may have changed it
+	}
 	latest := v.Release(a.ID, a.LatestRelease)
-	if latest.Status == muster.ReleaseFailed && a.Status == muster.AppRunning {
+	if latest.Status == muster.ReleaseFailed && a.Status == muster.AppRunning && !a.RollsOut() {
 		a.StatusReason = fmt.Sprintf("release %d has failed, and release %d runs", latest.Number, a.TargetRelease)
 	}
 	a.StatusReason = muster.Printable(a.StatusReason, muster.MaxReasonBytes)
@@ -58,6 +61,8 @@ func (o *observedApp) status(v View, updated int) (muster.AppStatus, string) {
 	case a.Paused:
 		return muster.AppPaused, fmt.Sprintf("the rollout of release %d is paused with %d of %d replicas updated",
 			a.TargetRelease, updated, a.Replicas)
+	case a.RollsOut() && a.Replicas == 0 && !moves:
+		return muster.AppRunning, fmt.Sprintf("release %d is rolled out when the app has replicas", a.TargetRelease)
 	case a.RollsOut(), moves:
 		return muster.AppDeploying, awaited
 	case updated < a.Replicas:
@@ -123,8 +128,7 @@ func (o *observedApp) noRoom() string {
 		subject = fmt.Sprintf("%d replicas wait", len(numbers))
 	}
 	text := fmt.Sprintf("%s for room: %s", subject, muster.Printable(o.refusals[numbers[0]], muster.MaxReasonBytes-200))
-	replaces := func(r rollout.Replica) bool { return !r.Ending && r.Number > 0 && o.state.NoRoom[r.Number] }
-	if o.app.Rollout.Unavailable == 0 && slices.ContainsFunc(o.state.Have, replaces) {
+	if o.app.Rollout.Unavailable == 0 && o.stopFirstHelps {
 		text += stopFirstAdvice(o.app)
 	}
 	return text
@@ -133,7 +137,9 @@ func (o *observedApp) noRoom() string {
 // notReady returns why a replica is not ready.
 func notReady(v View, s *muster.Service) string {
 	i := v.AnyInstance(s.InstanceID)
-	switch h := health(v, s); {
+	switch h, n := health(v, s), v.NodeByUID(i.NodeUID); {
+	case n != nil && n.Status != muster.Healthy:
+		return "its node is " + string(n.Status)
 	case i.Status == muster.Provisioning, s.Status == muster.ServiceDeploying && s.StatusReason == "":
 		return "it is starting"
 	case i.Status != muster.Running:

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
@@ -27,14 +28,11 @@ func (r *Registry) stepApp(v View, w *Writes, o *observedApp, output string) rol
 		case rollout.Admit:
 			admit(w, o, steps)
 		case rollout.Retire:
-			for _, step := range steps {
-				s := o.services[step.ID]
-				r.removeService(v, w, s, retiredBecause(o, s))
+			if !r.retireReplicas(v, w, o, steps) {
+				continue
 			}
 		case rollout.Prepare:
-			release := o.target.Clone()
-			release.Prepared = true
-			w.Release(release, "its beforeDeploy has succeeded")
+			prepare(w, o.target)
 		case rollout.Complete:
 			w.App(a, completeRollout(v, w, a, o.target))
 			return kind
@@ -65,6 +63,9 @@ func (r *Registry) startReplicas(v View, w *Writes, o *observedApp, steps []roll
 		n, refusal := placer.start(v, w, v.Release(o.app.ID, step.Release), step.Number)
 		if n == nil {
 			o.state.NoRoom[step.Number], o.refusals[step.Number] = true, refusal
+			if old := o.predecessor(step.Number); old != nil && !o.stopFirstHelps {
+				o.stopFirstHelps = placer.refuseInstead(v, o.target, old) == ""
+			}
 			continue
 		}
 		for _, step := range steps[k+1:] { // each needs the ids and the room that the earlier ones leave
@@ -76,6 +77,47 @@ func (r *Registry) startReplicas(v View, w *Writes, o *observedApp, steps []roll
 		return true
 	}
 	return false
+}
+
+// predecessor returns the replica that a new one with this number would replace, or nil.
+func (o *observedApp) predecessor(number int) *muster.Service {
+	for _, r := range o.state.Have {
+		if r.Number == number && number > 0 && !r.Ending {
+			return o.services[r.ID]
+		}
+	}
+	return nil
+}
+
+// retireReplicas removes replicas, but none to make room for a replacement that would not fit. If it removes none, it
+// records that in o and returns false.
+func (r *Registry) retireReplicas(v View, w *Writes, o *observedApp, steps []rollout.Step) (some bool) {
+	for _, step := range steps {
+		s := o.services[step.ID]
+		if step.Number > 0 {
+			if o.placer == nil {
+				o.placer = r.newPlacer(v, o.app)
+			}
+			if refusal := o.placer.refuseInstead(v, o.target, s); refusal != "" {
+				o.state.NoRoomInstead[step.Number], o.refusals[step.Number] = true, refusal
+				continue
+			}
+		}
+		// The release of a job that was overtaken may be rolled out later.
+		release := v.Release(o.app.ID, s.Replica.Release)
+		if s.Replica.Number == 0 && succeeded(s) && !release.Prepared {
+			prepare(w, release)
+		}
+		r.removeService(v, w, s, retiredBecause(o, s))
+		some = true
+	}
+	return some
+}
+
+func prepare(w *Writes, release *muster.Release) {
+	next := release.Clone()
+	next.Prepared = true
+	w.Release(next, "its beforeDeploy has succeeded")
 }
 
 // admit lets replicas get requests. The first one of a release pins the checksum of its download for the others.
@@ -127,13 +169,15 @@ func completeRollout(v View, w *Writes, a *muster.App, target *muster.Release) s
 	return fmt.Sprintf("the rollout of release %d has completed", target.Number)
 }
 
-// failRollout fails the target and aims the app at the current release again. culprit is the replica that has failed; empty:
-// the deadline has passed.
+// failRollout fails the target and aims the app at the current release again. culprit is the replica that has
+// failed; empty: the deadline has passed.
 func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 	a, failed := o.app.Clone(), o.target.Clone()
 	failed.Status, failed.Output = muster.ReleaseFailed, output
 	if s := o.services[culprit]; s == nil {
 		failed.StatusReason = fmt.Sprintf("no progress within the deadline of %s: %s", a.Rollout.Deadline, o.awaited(v))
+		failed.StatusReason = strings.Replace(failed.StatusReason, stopFirstAdvice(a),
+			". To stop the old replica first, repeat the deployment with --unavailable 1", 1)
 	} else {
 		failed.StatusReason = fmt.Sprintf("%s on %s: %s", s.Name, nodeName(v, s), o.failures[culprit])
 	}

@@ -2,6 +2,7 @@ package registry_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,24 +17,28 @@ import (
 // farm is a registry with nodes that run whatever they are assigned, and report it as healthy when asked to.
 type farm struct {
 	*world
-	t        *testing.T
+	t        testing.TB
 	nodes    []*muster.Node
 	sequence int64
 }
 
 // newFarm joins one node for each amount of memory.
-func newFarm(t *testing.T, memory ...int) *farm {
+func newFarm(t testing.TB, memory ...int) *farm {
 	f := &farm{world: open(t, setup{}), t: t}
-	for k, mb := range memory {
-		in := nodeInput(fmt.Sprint("n", k+1), 64, mb)
-		in.Features = muster.Features()
-		out, err := f.RegisterNode(ctx, in)
-		if err != nil {
-			t.Fatal(err)
-		}
-		f.nodes = append(f.nodes, out.Node)
+	for _, mb := range memory {
+		f.add(mb)
 	}
 	return f
+}
+
+func (f *farm) add(memory int) {
+	in := nodeInput(fmt.Sprint("n", len(f.nodes)+1), 64, memory)
+	in.Features = muster.Features()
+	out, err := f.RegisterNode(ctx, in)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	f.nodes = append(f.nodes, out.Node)
 }
 
 func (f *farm) reportAll() {
@@ -187,7 +192,7 @@ func TestApp_ReplicasWithoutRoomWait(t *testing.T) {
 	if !strings.Contains(a.StatusReason, "; n2: ") || a.ReadyReplicas != 2 || a.CurrentRelease != 1 {
 		t.Errorf("the app is %+v", a)
 	}
-	f.nodes = append(f.nodes, f.join(t, "n3", 8, 4096))
+	f.add(4096)
 	f.become(muster.AppRunning, "")
 }
 
@@ -197,11 +202,7 @@ func TestApp_AFixedPortKeepsItsNode(t *testing.T) {
 	in.Publish = &muster.Published{Port: 80, Protocol: muster.TCP}
 	f.deployApp(in)
 	f.become(muster.AppRunning, "")
-	roomy := nodeInput("n2", 8, 4096)
-	roomy.Features = muster.Features()
-	if _, err := f.RegisterNode(ctx, roomy); err != nil {
-		t.Fatal(err)
-	}
+	f.add(4096)
 	update := muster.DeployAppInput{Env: muster.Map{"A": "changed"}}
 	same(t, "the plan", []string{"web-1 WAIT "}, f.planned(update))
 	f.deployApp(update)
@@ -286,14 +287,66 @@ func TestDeployApp_RefusesBadInput(t *testing.T) {
 
 // BenchmarkPlanApp places 500 replicas on 100 nodes, as the committer does for a new app.
 func BenchmarkPlanApp(b *testing.B) {
-	w := open(b, setup{})
-	for k := range 100 {
-		w.join(b, fmt.Sprint("n", k), 16, 8192)
-	}
+	w := newFarm(b, slices.Repeat([]int{8192}, 100)...)
 	for b.Loop() {
 		plan, err := w.PlanApp(ctx, webApp(muster.MaxReplicas))
 		if err != nil || plan.Placements[muster.MaxReplicas-1].Node == "" {
 			b.Fatal(err)
 		}
+	}
+}
+
+func TestApp_StopsNoReplicaForOneThatWouldNotFit(t *testing.T) {
+	f := newFarm(t, 4096)
+	in := webApp(1)
+	in.Volumes = []muster.VolumeMount{{Name: "data", Path: "/data"}}
+	f.deployApp(in)
+	f.become(muster.AppRunning, "")
+	if _, _, err := f.CordonNode(ctx, "n1", ""); err != nil {
+		t.Fatal(err)
+	}
+	f.deployApp(muster.DeployAppInput{Env: muster.Map{"A": "changed"}})
+	a := f.become(muster.AppDeploying, "web-1 waits for room: n1: it is cordoned")
+	if a.ReadyReplicas != 1 || strings.Contains(a.StatusReason, "--unavailable") {
+		t.Errorf("the app is %+v", a)
+	}
+	if _, _, err := f.UncordonNode(ctx, "n1"); err != nil {
+		t.Fatal(err)
+	}
+	same(t, "the release", 2, f.become(muster.AppRunning, "").CurrentRelease)
+}
+
+// The nodes of a farm never let a job end.
+func TestApp_AJobRunsAloneAndToItsEnd(t *testing.T) {
+	f := newFarm(t, 4096)
+	f.deployApp(webApp(1))
+	f.become(muster.AppRunning, "")
+	if _, _, err := f.StopApp(ctx, "web"); err != nil {
+		t.Fatal(err)
+	}
+	f.deployApp(muster.DeployAppInput{AppSettings: muster.AppSettings{BeforeDeploy: []string{"migrate"}}})
+	const running = "web-before-deploy of release 2 on n1: its command runs"
+	same(t, "services beside the job", 1, len(f.ReplicasOf(f.become(muster.AppDeploying, running))))
+	f.deployApp(muster.DeployAppInput{Reset: []string{"beforeDeploy"}})
+	same(t, "services after another deployment", 1, len(f.ReplicasOf(f.become(muster.AppDeploying, running))))
+	_, err := f.RollbackApp(ctx, muster.RollbackAppInput{ID: "web", Release: 2})
+	wantCode(t, err, muster.Conflict)
+}
+
+func TestApp_NoReleaseCompletesWithoutReplicas(t *testing.T) {
+	f := newFarm(t, 4096)
+	f.deployApp(webApp(0))
+	same(t, "the current release", 0, f.become(muster.AppRunning, "rolled out when the app has replicas").CurrentRelease)
+}
+
+func TestHideValues(t *testing.T) {
+	env := muster.Map{"TOKEN": "sk_live_ABCDEFGHIJKLMNOPQRSTUVWXYZ", "PIN": "4711", "N": "1", "KEY": "line one\nline two"}
+	for text, want := range map[string]string{
+		"token=sk_live_ABCDEFGHIJKLMNOPQRSTUVWXYZ, pin 4711, 1 try": "token=$TOKEN, pin $PIN, 1 try",
+		"cut: sk_live_ABCDEFG":   "cut: $TOKEN",
+		"KLMNOPQRSTUVWXYZ: cut":  "$TOKEN: cut",
+		"line two\nand the rest": "$KEY\nand the rest",
+	} {
+		same(t, text, want, registry.HideValues(text, env))
 	}
 }

@@ -38,7 +38,7 @@ func canonicalValue(v reflect.Value, defaults map[reflect.Type]reflect.Value) an
 		return v.Interface()
 	}
 	switch v.Kind() {
-	case reflect.Pointer:
+	case reflect.Pointer, reflect.Interface:
 		if v.IsNil() {
 			return nil
 		}

@@ -53,3 +53,6 @@ func (g *publishPolicy) clone() *publishPolicy {
 	}
 	return &c
 }
+
+// HideValues replaces the values of variables in a text.
+var HideValues = hideValues

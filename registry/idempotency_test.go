@@ -53,6 +53,9 @@ func TestCanonicalInput_Defaults(t *testing.T) {
 		"deployService":   reflect.TypeFor[muster.DeployServiceInput](),
 		"registerService": reflect.TypeFor[muster.RegisterServiceInput](),
 		"createAccessKey": reflect.TypeFor[muster.CreateAccessKeyInput](),
+		"deployApp":       reflect.TypeFor[muster.DeployAppInput](),
+		"rollbackApp":     reflect.TypeFor[muster.RollbackAppInput](),
+		"restartApp":      reflect.TypeFor[muster.RestartAppInput](),
 	}
 	for _, mutation := range schema.Mutation.Fields {
 		input := mutation.Arguments.ForName("input")
@@ -94,9 +97,9 @@ func checkDefaults(t *testing.T, schema *ast.Schema, name string, input reflect.
 }
 
 func fieldOf(v reflect.Value, name string) reflect.Value {
-	for i := range v.NumField() {
-		if tag, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ","); tag == name {
-			return v.Field(i)
+	for _, f := range reflect.VisibleFields(v.Type()) {
+		if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); tag == name {
+			return v.FieldByIndex(f.Index)
 		}
 	}
 	return reflect.Value{}

@@ -15,13 +15,15 @@ const replaceAfter = 10 * time.Second
 
 // observedApp is an app with its replicas at one moment.
 type observedApp struct {
-	app      *muster.App
-	target   *muster.Release // nil: none
-	state    rollout.App
-	services map[string]*muster.Service // by id
-	failures map[string]string          // why a replica has failed, by id
-	refusals map[int]string             // why a replica has no room, by number
-	due      time.Duration              // until the passing of time alone changes the state; 0: never
+	app            *muster.App
+	target         *muster.Release // nil: none
+	state          rollout.App
+	services       map[string]*muster.Service // by id
+	failures       map[string]string          // why a replica has failed, by id
+	refusals       map[int]string             // why a replica has no room, by number
+	placer         *placer                    // nil until it is needed
+	stopFirstHelps bool                       // a replacement without room would fit after the end of its predecessor
+	due            time.Duration              // until the passing of time alone changes the state; 0: never
 }
 
 // observeApp translates the state of the registry into the input of rollout.Next.
@@ -32,7 +34,8 @@ func (r *Registry) observeApp(v View, a *muster.App) *observedApp {
 		state: rollout.App{
 			Replicas: a.Replicas, Stopped: a.Desired != muster.WantRunning, Paused: a.Paused,
 			Target: a.TargetRelease, Current: a.CurrentRelease, Baseline: a.Baseline,
-			Surge: a.Rollout.Surge, Unavailable: a.Rollout.Unavailable, NoRoom: map[int]bool{},
+			Surge: a.Rollout.Surge, Unavailable: a.Rollout.Unavailable,
+			NoRoom: map[int]bool{}, NoRoomInstead: map[int]bool{},
 		},
 	}
 	o.state.Prepared = o.target == nil || o.target.Prepared
@@ -64,7 +67,9 @@ func observeReplica(v View, s *muster.Service, i *muster.Instance, l *laps) roll
 	if out.Ending {
 		return out
 	}
-	out.Done = out.Number == 0 && succeeded(s)
+	if out.Number == 0 {
+		out.Done, out.Abandoned = succeeded(s), v.Release(s.Replica.AppID, out.Release).Status == muster.ReleaseFailed
+	}
 	if since, ended := endOf(s, i); ended {
 		out.Dead = l.elapsed(string(i.ID), since, replaceAfter)
 	}

@@ -45,13 +45,15 @@ func (r *Registry) newPlacer(v View, a *muster.App) *placer {
 // start creates a replica and returns its node. If it does not fit, start writes nothing and returns the reason.
 func (p *placer) start(v View, w *Writes, release *muster.Release, number int) (*muster.Node, string) {
 	s, i, err := p.r.newReplica(v, release, number)
+	for _, path := range release.OwnVolumes() {
+		if err == nil && number > 0 {
+			_, err = imageVolume(v, volumeOwner(p.app, number), path)
+		}
+	}
 	if err != nil {
 		return nil, err.Error()
 	}
-	need := need(v, i, s)
-	if home := v.NodeByUID(p.home[number]); s.SharedPort() != "" && i.PinnedNode == "" && keepsPort(v, home, i, s) {
-		need.Pinned = home.UID
-	}
+	need := p.need(v, s, i)
 	cacheable := number > 0 && len(release.OwnVolumes()) == 0
 	if reason, known := p.refused[need.Pinned]; known && cacheable && p.app.Rollout.Unavailable == 0 {
 		return nil, reason
@@ -75,6 +77,41 @@ func (p *placer) start(v View, w *Writes, release *muster.Release, number int) (
 		p.on[verdict.Node.UID]++
 	}
 	return verdict.Node, ""
+}
+
+// need returns what a new replica requires of its node.
+func (p *placer) need(v View, s *muster.Service, i *muster.Instance) scheduler.Ask {
+	ask := need(v, i, s)
+	home := v.NodeByUID(p.home[s.Replica.Number])
+	if s.SharedPort() != "" && i.PinnedNode == "" && keepsPort(v, home, i, s) {
+		ask.Pinned = home.UID
+	}
+	return ask
+}
+
+// refuseInstead returns why a replica of a release would not fit after the end of the old one, or "" if it would.
+func (p *placer) refuseInstead(v View, release *muster.Release, old *muster.Service) string {
+	s, i, err := p.r.newReplica(v, release, old.Replica.Number)
+	if err != nil {
+		return err.Error()
+	}
+	need, ended := p.need(v, s, i), v.AnyInstance(old.InstanceID)
+	afterwards := func(yield func(scheduler.Candidate) bool) {
+		for c := range candidates(v) {
+			if c.Node.UID == ended.NodeUID && ended.Reserved {
+				c.Used.CPUPercent -= ended.CPULimit
+				c.Used.MemoryMB -= ended.MemLimitMB
+				c.Used.Instances--
+			}
+			if !yield(c) {
+				return
+			}
+		}
+	}
+	if verdict := scheduler.Place(need, afterwards, p.r.opts.Scheduler); verdict.Node == nil {
+		return refusalText(verdict, v.NodeByUID(need.Pinned))
+	}
+	return ""
 }
 
 // keepsPort reports whether a replica must stay on a node because clients use the app's fixed port there.
@@ -149,8 +186,16 @@ func (r *Registry) newReplica(
 	if number == 0 {
 		return s, i, nil
 	}
-	owner := strings.ReplaceAll(muster.AppPath(v.App(release.AppID).Project, i.Name), "/", ".")
-	return s, i, addImageVolumes(v, i, owner, release.OwnVolumes())
+	owner := volumeOwner(v.App(release.AppID), number)
+	for _, path := range release.OwnVolumes() {
+		i.Volumes = append(i.Volumes, muster.VolumeMount{Name: muster.ImageVolume(owner, path), Path: path})
+	}
+	return s, i, muster.CheckVolumeMounts("volumes", i.Volumes)
+}
+
+// volumeOwner returns the beginning of the names of a replica's separate volumes.
+func volumeOwner(a *muster.App, number int) string {
+	return strings.ReplaceAll(muster.AppPath(a.Project, muster.ReplicaName(a.Name, number)), "/", ".")
 }
 
 // refusalText returns why no node fits. pinned is the only node that may, or nil.

@@ -346,8 +346,7 @@ func (r *Registry) removeService(v View, w *Writes, s *muster.Service, cause str
 		w.AssignService(next, r.draining(cause, next.DrainUntil))
 	}
 	// A stop signal is sent first, and the instance follows when the process has ended.
-	signalled := (s.StopSignal != "" || s.Replica != nil) &&
-		s.Status == muster.ServiceRunning && i != nil && i.Status == muster.Running
+	signalled := s.StopSignal != "" && s.Status == muster.ServiceRunning && i != nil && i.Status == muster.Running
 	if s.OwnsInstance && i != nil && (next.Gone() || !drains(s, i) && !signalled) {
 		r.terminate(v, w, i, "its service "+string(s.ID)+" was removed")
 	}

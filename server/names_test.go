@@ -36,8 +36,9 @@ func idPaths(schema *ast.Schema, path string, of *ast.Type) (paths []string) {
 }
 
 // nameless matches the paths of ids without another name: the id of a node is its name, join tokens have none, and
-// agents report by id.
-var nameless = regexp.MustCompile(`\.(nodeId|uid)$|^(node|\w+Node|revokeJoinToken|reportInstances)\.`)
+// agents report by id. The names of apps are unique, so they need none of these checks.
+var nameless = regexp.MustCompile(
+	`\.(nodeId|uid)$|^(node|\w+Node|revokeJoinToken|reportInstances|app|apps|appChanges|\w+App|\w+Rollout)\.`)
 
 // namedCall is an operation with a %q for a name. Its answer contains the id of the named object.
 type namedCall struct{ kind, operation string }
@@ -189,6 +190,7 @@ func TestCursors_EveryListRefusesThoseOfOthers(t *testing.T) {
 	if got := w.http(w.fresh(admin), "PUT", "/images/a1", string(tree(t, "a", 1))); got.code != "" {
 		t.Fatal(got.body)
 	}
+	w.must(admin, `mutation { deployApp(input: {name: "a1", replicas: 0, command: "x"}) { revision } }`)
 	encode := func(key string) string { return base64.RawURLEncoding.EncodeToString([]byte(key)) }
 	own := map[string]string{}
 	all := []string{"", "nonsense", "abcd", "i-1", encode("garbage"), encode("i-0"), encode("node:"), encode("-1")}

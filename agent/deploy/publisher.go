@@ -20,7 +20,7 @@ type publisher struct {
 	wanted map[muster.ServiceID]Port
 	failed map[muster.ServiceID]string
 	tried  map[muster.ServiceID]Port // the last attempts, successful or not
-	// sets counts the changes of wanted, and done those that the last attempt has applied.
+	// sets counts the changes of wanted, and done how many of them the last attempt has applied.
 	sets, done int
 }
 

@@ -199,6 +199,8 @@ type App struct {
 	ReadyReplicas int `json:"readyReplicas"`
 	// The number of ready replicas that run `targetRelease`.
 	UpdatedReplicas int `json:"updatedReplicas"`
+	// The number of replicas that cannot be started because no node has room.
+	WaitingReplicas int `json:"waitingReplicas"`
 	// The observed status.
 	Status muster.AppStatus `json:"status"`
 	// What the app waits for, or what has gone wrong; empty if there is nothing to say.
@@ -240,6 +242,9 @@ func (v *App) GetReadyReplicas() int { return v.ReadyReplicas }
 
 // GetUpdatedReplicas returns App.UpdatedReplicas, and is useful for accessing the field via an interface.
 func (v *App) GetUpdatedReplicas() int { return v.UpdatedReplicas }
+
+// GetWaitingReplicas returns App.WaitingReplicas, and is useful for accessing the field via an interface.
+func (v *App) GetWaitingReplicas() int { return v.WaitingReplicas }
 
 // GetStatus returns App.Status, and is useful for accessing the field via an interface.
 func (v *App) GetStatus() muster.AppStatus { return v.Status }
@@ -7571,6 +7576,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired
@@ -8145,6 +8151,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired
@@ -9356,6 +9363,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired
@@ -10774,6 +10782,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired
@@ -11716,6 +11725,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired
@@ -12375,6 +12385,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired
@@ -12747,6 +12758,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired
@@ -12920,6 +12932,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired
@@ -13160,6 +13173,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired
@@ -13426,6 +13440,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired
@@ -13718,6 +13733,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired
@@ -14281,6 +14297,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired
@@ -14590,6 +14607,7 @@ fragment App on App {
 	replicas
 	readyReplicas
 	updatedReplicas
+	waitingReplicas
 	status
 	statusReason
 	desired

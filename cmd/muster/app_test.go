@@ -64,7 +64,7 @@ func TestApps_BehindLoadBalancers(t *testing.T) {
 func TestApps_FixedPort(t *testing.T) {
 	t.Parallel()
 	s := newAppSite(t, 1)
-	s.first("--replicas", "3", "--publish", "80", "--drain-for", "1s")
+	s.first("--replicas", "3", "--publish", "80", "--drain-for", "1s") // shorter than a slow request
 	url := "http://" + addressOf(1) + "/"
 	release := s.updates("through a fixed port", url)
 

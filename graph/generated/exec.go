@@ -113,6 +113,7 @@ type ComplexityRoot struct {
 		StatusReason    func(childComplexity int) int
 		TargetRelease   func(childComplexity int) int
 		UpdatedReplicas func(childComplexity int) int
+		WaitingReplicas func(childComplexity int) int
 	}
 
 	AppChange struct {
@@ -1789,6 +1790,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.App.UpdatedReplicas(childComplexity), true
+	case "App.waitingReplicas":
+		if e.ComplexityRoot.App.WaitingReplicas == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.WaitingReplicas(childComplexity), true
 
 	case "AppChange.actor":
 		if e.ComplexityRoot.AppChange.Actor == nil {
@@ -9452,6 +9459,8 @@ type App {
   readyReplicas: Int!
   "The number of ready replicas that run ` + "`" + `targetRelease` + "`" + `."
   updatedReplicas: Int!
+  "The number of replicas that cannot be started because no node has room."
+  waitingReplicas: Int!
   "The observed status."
   status: AppStatus!
   "What the app waits for, or what has gone wrong; empty if there is nothing to say."
@@ -11840,6 +11849,8 @@ func (ec *executionContext) childFields_App(ctx context.Context, field graphql.C
 		return ec.fieldContext_App_readyReplicas(ctx, field)
 	case "updatedReplicas":
 		return ec.fieldContext_App_updatedReplicas(ctx, field)
+	case "waitingReplicas":
+		return ec.fieldContext_App_waitingReplicas(ctx, field)
 	case "status":
 		return ec.fieldContext_App_status(ctx, field)
 	case "statusReason":
@@ -16717,6 +16728,30 @@ func (ec *executionContext) _App_updatedReplicas(ctx context.Context, field grap
 }
 
 func (ec *executionContext) fieldContext_App_updatedReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
+}
+
+func (ec *executionContext) _App_waitingReplicas(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_waitingReplicas(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.WaitingReplicas, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_waitingReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
 
@@ -48198,6 +48233,11 @@ func (ec *executionContext) _App(ctx context.Context, sel ast.SelectionSet, obj 
 			}
 		case "updatedReplicas":
 			out.Values[i] = ec._App_updatedReplicas(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "waitingReplicas":
+			out.Values[i] = ec._App_waitingReplicas(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}

@@ -212,7 +212,7 @@ func (c *cluster) judgeApp(v registry.View, a *muster.App) {
 		}
 	}
 	slices.Sort(have)
-	if a.Status != status || !slices.Equal(have, want) || a.RollsOut() && status != muster.AppStopped {
+	if a.Status != status || !slices.Equal(have, want) || a.RollsOut() && status != muster.AppStopped && a.Replicas > 0 {
 		c.fault("%s should be %s with %q; it has %q and is %+v", a.ID, status, want, have, a)
 	}
 }

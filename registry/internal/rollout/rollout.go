@@ -14,11 +14,13 @@ type App struct {
 	// Overdue reports that the rollout has made no progress within its deadline.
 	Overdue            bool
 	Surge, Unavailable int
-	// Baseline is the number of replicas that served when the rollout began.
+	// Baseline is the number of replicas that had room when the rollout began; 0 if the app was stopped.
 	Baseline int
 	// NoRoom has the numbers of the replicas that cannot be started now. 0 is the job.
 	NoRoom map[int]bool
-	Have   []Replica // oldest first
+	// NoRoomInstead has the numbers of the replicas whose replacement would not fit after their end either.
+	NoRoomInstead map[int]bool
+	Have          []Replica // oldest first
 }
 
 // Replica is a service of the app. A replacement has the number of the replica that it replaces.
@@ -34,6 +36,8 @@ type Replica struct {
 	Done    bool // a job has succeeded
 	Dead    bool // it will not run again, and is due to be replaced
 	Ending  bool // it is being removed
+	// Abandoned reports that the release of a job has failed.
+	Abandoned bool
 	// Unreachable reports that its node is silent, so that the other fields may be out of date.
 	Unreachable bool
 }
@@ -55,7 +59,7 @@ const (
 type Step struct {
 	Kind    Kind
 	ID      string // of the replica; empty for Start and Complete, and for Fail at the deadline
-	Number  int    // Start only
+	Number  int    // Start; for Retire, only if the replica makes room for its replacement
 	Release int    // Start only
 }
 
@@ -121,10 +125,14 @@ func survey(a App) *position {
 	return p
 }
 
-func (p *position) rolling() bool { return p.Target != p.Current && !p.Stopped }
+// rolling reports whether a rollout is in progress. It waits while there is no replica by which to judge the target.
+func (p *position) rolling() bool { return p.Target != p.Current && p.Replicas > 0 }
+
+// migrating reports whether the job of the target is still to succeed, or that of another release still runs.
+func (p *position) migrating() bool { return !p.Prepared || len(p.slots[0].old) > 0 }
 
 // held reports whether the rollout may not begin to replace a replica. Missing ones are of the current release then.
-func (p *position) held() bool { return p.rolling() && (p.Paused || !p.Prepared) }
+func (p *position) held() bool { return p.rolling() && (p.Paused || p.migrating()) }
 
 // judge ends a rollout whose replica or job has failed, and notes a job that has succeeded.
 func (p *position) judge() []Step {
@@ -150,18 +158,18 @@ func (p *position) retire() (steps []Step) {
 		remove(r)
 	}
 	jobs := &p.slots[0]
-	if job := jobs.fresh; job != nil && (p.Prepared || job.Dead) {
+	if job := jobs.fresh; job != nil && (p.Prepared || job.Done || job.Failed || job.Dead) {
 		remove(job)
 	}
 	for _, job := range jobs.old {
 		// The job of a release that was overtaken may be half-way through a migration, so it continues.
-		if job.Done || job.Failed || job.Dead || !p.rolling() {
+		if job.Done || job.Failed || job.Dead || job.Abandoned {
 			remove(job)
 		}
 	}
 	for _, s := range p.slots[1:] {
-		if s.fresh != nil && s.fresh.Dead {
-			remove(s.fresh)
+		if r := s.fresh; r != nil && (r.Dead || r.Unreachable && !r.Serving) {
+			remove(r)
 		}
 		kept := p.keeper(&s)
 		for _, r := range s.old {
@@ -232,14 +240,17 @@ func (p *position) start() (steps []Step) {
 	add := func(number, release int) {
 		steps = append(steps, Step{Kind: Start, Number: number, Release: release})
 	}
-	if jobs := &p.slots[0]; p.rolling() && !p.Prepared && !p.Paused && jobs.live()+jobs.ending == 0 && !p.NoRoom[0] {
+	// In an app that was stopped, no replica runs beside the job.
+	alone, jobs := p.Baseline == 0 && p.migrating(), &p.slots[0]
+	busy := jobs.live()+jobs.ending > 0 || alone && p.ending() > 0
+	if p.rolling() && !p.Prepared && !p.Paused && !busy && !p.NoRoom[0] {
 		add(0, p.Target)
 	}
 	release := p.Target
 	if p.held() {
 		release = p.Current
 	}
-	if release == 0 {
+	if release == 0 || alone && p.rolling() {
 		return steps
 	}
 	extra := 0
@@ -260,6 +271,15 @@ func (p *position) start() (steps []Step) {
 		}
 	}
 	return steps
+}
+
+// ending returns the number of replicas and jobs that are being removed, on nodes that answer.
+func (p *position) ending() int {
+	n := p.leaving
+	for _, s := range p.slots {
+		n += s.ending
+	}
+	return n
 }
 
 // outdated returns the numbers of the old replicas whose replacement can begin. Ready ones come last.
@@ -299,19 +319,19 @@ func (p *position) stopFirst() (steps []Step) {
 	floor := min(max(p.Baseline, serving), p.Replicas) - p.Unavailable
 	for _, number := range p.outdated() {
 		r := p.slots[number].old[0]
-		if r.Unreachable || r.Ready && ready <= floor || len(steps) == p.Unavailable {
+		if r.Unreachable || p.NoRoomInstead[number] || r.Ready && ready <= floor || len(steps) == p.Unavailable {
 			continue
 		}
 		if r.Ready {
 			ready--
 		}
-		steps = append(steps, Step{Kind: Retire, ID: r.ID})
+		steps = append(steps, Step{Kind: Retire, ID: r.ID, Number: number})
 	}
 	return steps
 }
 
 // conclude completes the rollout, or fails it at its deadline. Replicas without room keep it neither from completing
-// nor, in an app's first rollout, from waiting.
+// nor, in an app's first rollout, from waiting. The deadline does not end a drain.
 func (p *position) conclude() []Step {
 	if !p.rolling() {
 		return nil
@@ -320,7 +340,7 @@ func (p *position) conclude() []Step {
 	for number, s := range p.slots {
 		switch {
 		case number == 0:
-			if !p.Prepared && !p.NoRoom[0] {
+			if p.migrating() && !p.NoRoom[0] {
 				open++
 			}
 		case s.fresh != nil && s.fresh.Ready:
@@ -332,7 +352,7 @@ func (p *position) conclude() []Step {
 	switch {
 	case p.Prepared && open == 0 && ready >= min(max(p.Baseline, 1), p.Replicas):
 		return []Step{{Kind: Complete}}
-	case p.Overdue && !p.Paused && (open > 0 || p.Current != 0):
+	case p.Overdue && !p.Paused && p.ending() == 0 && (open > 0 || p.Current != 0):
 		return []Step{{Kind: Fail}}
 	}
 	return nil

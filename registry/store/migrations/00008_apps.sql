@@ -19,6 +19,7 @@ CREATE TABLE apps (
     status_reason    text     NOT NULL,
     ready_replicas   integer  NOT NULL,
     updated_replicas integer  NOT NULL,
+    waiting_replicas integer  NOT NULL,
     created_at       datetime NOT NULL,
     revision         integer  NOT NULL
 );

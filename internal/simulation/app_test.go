@@ -62,9 +62,11 @@ func (c *cluster) playApps() {
 	c.calm()
 	o := c.newOperator(0)
 	for a := range c.life.Load().View().Apps() {
-		o.app(c.ctx, "resume", a.ID, (*life).ResumeRollout)
+		if a.Paused {
+			o.app(c.ctx, "resume", a.ID, (*life).ResumeRollout)
+			pass(10 * time.Minute)
+		}
 	}
-	pass(10 * time.Minute)
 	c.judgeApps()
 	c.judge()
 	cancel()

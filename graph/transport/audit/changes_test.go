@@ -35,8 +35,21 @@ union Lone = Second
 input Text { a: Int = 3  b: String }
 directive @mark(level: Int = 1, text: String) repeatable on FIELD | QUERY | FRAGMENT_SPREAD
 `
+	// Which kinds of changes a round draws depends on the schema, so rounds continue until all have occurred.
+	random, kinds := rand.New(rand.NewPCG(1, 2)), map[string]int{}
+	for round := 0; round < 10 && len(kinds) < 22; round++ {
+		compareChanges(t, random, text, kinds)
+	}
+	if len(kinds) < 22 {
+		t.Errorf("only %d kinds of changes were tried: %v", len(kinds), kinds)
+	}
+	t.Log(kinds)
+}
+
+// compareChanges compares the findings for random changes of a schema, and counts their kinds.
+func compareChanges(t *testing.T, random *rand.Rand, text string, kinds map[string]int) {
+	t.Helper()
 	var pairs [][2]string
-	random := rand.New(rand.NewPCG(1, 2))
 	for n := 0; len(pairs) < 160; n++ {
 		after := mutate(random, n, text)
 		if _, err := gqlparser.LoadSchema(&ast.Source{Input: after}); err == nil && after != text {
@@ -55,7 +68,6 @@ directive @mark(level: Int = 1, text: String) repeatable on FIELD | QUERY | FRAG
 	if err := json.Unmarshal([]byte(node(t, "changes.mjs", file)), &reference); err != nil {
 		t.Fatal(err)
 	}
-	kinds := map[string]int{}
 	for n, pair := range pairs {
 		var want, got []string
 		for _, c := range reference[n] {
@@ -71,10 +83,6 @@ directive @mark(level: Int = 1, text: String) repeatable on FIELD | QUERY | FRAG
 			t.Fatalf("got\n%s\ngraphql-js has\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 	}
-	if len(kinds) < 22 {
-		t.Errorf("only %d kinds of changes were tried: %v", len(kinds), kinds)
-	}
-	t.Log(kinds)
 }
 
 func parsed(t *testing.T, text string) *ast.Schema {

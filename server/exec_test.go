@@ -88,8 +88,16 @@ func TestExec_PassesStreamsAndTheStatusOn(t *testing.T) {
 		t.Errorf("%d bytes came, and %q", len(got), failed.String())
 	}
 	log, err := c.AuditLog(t.Context(), nil, muster.PageInput{})
-	if err != nil || len(log.Edges) == 0 || log.Edges[0].Node.Action != "exec" || log.Edges[0].Node.Target != string(id) || log.Edges[0].Node.Reason != "a b c" {
-		t.Errorf("the audit has %+v, %v", log, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	// An attempt before the agent had come is recorded as refused, and may be written last.
+	recorded := false
+	for _, e := range log.Edges {
+		recorded = recorded || e.Node.Action == "exec" && e.Node.Target == string(id) && e.Node.Reason == "a b c"
+	}
+	if !recorded {
+		t.Errorf("the audit has %+v", log)
 	}
 }
 

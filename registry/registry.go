@@ -155,6 +155,9 @@ func (r *Registry) Run(ctx context.Context) error {
 	flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	r.flushLastRefusals(flush)
+	if err := r.endSilencesOnce(); err != nil { // the last commit may have been a sign of life
+		r.Logger.Debug("after a restart within seconds the server would consider live nodes silent", "err", err)
+	}
 	return errors.Join(err, r.flushLastSeen(flush), r.flushLastUsed(flush))
 }
 

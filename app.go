@@ -104,16 +104,9 @@ const (
 	AppRemoving  AppStatus = "REMOVING"
 )
 
-// AppStatuses lists every status of an app.
-func AppStatuses() []AppStatus {
-	return []AppStatus{
-		AppDeploying, AppRunning, AppDegraded, AppPaused, AppFailed, AppStopping, AppStopped, AppRemoving,
-	}
-}
-
 // Rollout determines how the replicas of an app are replaced.
 type Rollout struct {
-	// Surge is the number of replicas that may be started before the ones that they replace have ended.
+	// Surge is the number of replicas that may be started before their predecessors have ended.
 	Surge int `json:"surge"`
 	// Unavailable is the number of replicas that may be stopped before their replacements are ready.
 	Unavailable int `json:"unavailable"`

@@ -15,7 +15,7 @@ const capabilityNames = `CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL S
 // CapabilitySet is a set of Linux capabilities. Bit n stands for capability n.
 type CapabilitySet uint64
 
-// DefaultCapabilities are those of instances from OCI images, and Docker's default: AUDIT_WRITE, CHOWN, DAC_OVERRIDE,
+// DefaultCapabilities apply to instances from OCI images, as in Docker: AUDIT_WRITE, CHOWN, DAC_OVERRIDE,
 // FOWNER, FSETID, KILL, MKNOD, NET_BIND_SERVICE, NET_RAW, SETFCAP, SETGID, SETPCAP, SETUID and SYS_CHROOT.
 const DefaultCapabilities CapabilitySet = 0xa80425fb
 

@@ -24,7 +24,7 @@ func CheckImageName(field, s string) error {
 type PullImageInput struct {
 	Reference string `json:"reference"`
 	Name      string `json:"name,omitempty"` // empty: the reference
-	// ID is that of an earlier ImagePull, to continue waiting for it. If the server does not know it, it pulls again.
+	// ID names an earlier ImagePull, to continue waiting for it. If the server does not know it, it pulls again.
 	ID string `json:"id,omitempty"`
 	// Wait is the maximum time to wait for the end of the pull.
 	Wait *time.Duration `json:"wait,omitempty"`

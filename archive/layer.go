@@ -23,7 +23,7 @@ const (
 	opaqueAttribute = "trusted.overlay.opaque"
 )
 
-// CheckLayer reads a layer of an OCI image and returns its summary. The digest is that of the uncompressed tar file.
+// CheckLayer reads a layer of an OCI image and returns its summary. The digest covers the uncompressed tar file.
 //
 // Unlike other archives, a layer may be empty, and may have absolute paths, which are relative to its root; symbolic
 // links to any target; a path twice, of which the last entry counts; whiteouts; and devices and pipes, which are left

@@ -54,7 +54,7 @@ func (a *app) imageLoginCommand() *cobra.Command {
 	f := c.Flags()
 	f.StringVarP(&l.login.Username, "username", "u", "", "`USER` at the registry")
 	f.Bool("password-stdin", false, "read the password from standard input, as is the default")
-	_ = f.MarkHidden("password-stdin") // accepted for those who know docker login
+	_ = f.MarkHidden("password-stdin") // accepted, as by docker login
 	f.StringVar(&l.ca, "registry-ca", "", "`FILE` with the certificate of the registry's own authority, as PEM")
 	f.BoolVar(&l.login.PlainHTTP, "plain-http", false, "allow plain HTTP: the network can read the password and images")
 	f.BoolVar(&l.fromDocker, "from-docker", false, "copy the logins of this user's Docker or Podman")

@@ -47,7 +47,8 @@ func (r *Registry) stepApp(v View, w *Writes, o *observedApp, output string) rol
 	}
 }
 
-// progresses reports whether steps restart the deadline. Replacing a replica of the target that keeps dying does not.
+// progresses reports whether steps restart the deadline. Removing a replica of the target, or starting an old one,
+// does not.
 func progresses(o *observedApp, steps []rollout.Step) bool {
 	first := steps[0]
 	if first.Kind == rollout.Retire {

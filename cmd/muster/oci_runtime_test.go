@@ -53,12 +53,12 @@ func (h *harboured) overrides(t *testing.T) {
 		ocitest.File("etc/passwd", "app:x:1000:1000::/srv/app:/bin/sh\n"),
 		ocitest.File("etc/group", "app:x:1000:\nstaff:x:50:app\n")))
 	image.Config = map[string]any{
-		"Entrypoint": []string{"first"}, "Cmd": []string{"default"}, "User": "app", "WorkingDir": "/work/new",
+		"Entrypoint": []string{"first"}, "Cmd": []string{"default"}, "User": "app", "WorkingDir": "/made/new",
 		"Env": []string{"PATH=/opt/bin:/bin", "GREETING=image"}, "ExposedPorts": map[string]any{"81/tcp": nil},
 		"Healthcheck": map[string]any{"Test": []string{"CMD-SHELL", "test $GREETING = image"}, "Interval": 1e9, "Retries": 1},
 	}
 	h.push("configured", image)
-	const app = "|uid=1000(app) gid=1000(app) groups=50(staff),1000(app)|/work/new|"
+	const app = "|uid=1000(app) gid=1000(app) groups=50(staff),1000(app)|/made/new|"
 	for want, args := range map[string][]string{
 		"first default" + app + "image|/srv/app": nil,
 		"first mine" + app + "flag":              {"--env", "GREETING=flag", "--", "mine"},

@@ -102,8 +102,8 @@ func (r *resolver) several(names []string) error {
 		len(names), muster.Printable(strings.Join(names, ", "), 300))
 }
 
-// saved returns the image of manifest.json, as Docker before version 25 and Podman write it. Its digest is that of its
-// configuration, which Docker shows as the image's id.
+// saved returns the image of manifest.json, as Docker before version 25 and Podman write it. The image is named
+// by the digest of its configuration, which Docker shows as its id.
 func (l Layout) saved(r *resolver, manifest []byte) (*Image, error) {
 	var images []struct {
 		Config           string

@@ -87,6 +87,8 @@ type Assignments struct {
 	Instances       []*Assignment
 	// RemoveVolumes lists the names of the volumes to delete.
 	RemoveVolumes []string
+	// VolumeTasks lists the work on volumes. A task that is no longer listed is cancelled.
+	VolumeTasks []*VolumeTask
 }
 
 // Assignment is the requested state of an instance.
@@ -116,6 +118,8 @@ type Assignment struct {
 	Idle bool
 	// Capabilities lists the capabilities to add.
 	Capabilities []string
+	// Lease is how long the instance may run, counted from the request for these assignments; 0: without a limit.
+	Lease time.Duration
 }
 
 // MaxMachineUsages is the maximum number of machines in a UsageInput.
@@ -150,6 +154,8 @@ type ReportInstancesInput struct {
 	Volumes         []string              `json:"volumes,omitempty"` // nil: unchanged
 	Instances       []InstanceReportInput `json:"instances"`
 	Features        []string              `json:"features,omitempty"` // nil: unchanged
+	// VolumeTasks has the results of the assigned tasks that have ended.
+	VolumeTasks []VolumeTaskResult `json:"volumeTasks,omitempty"`
 }
 
 // Validate refuses invalid reports.
@@ -160,6 +166,7 @@ func (in *ReportInstancesInput) Validate() error {
 		checkVolumeNames("volumes", in.Volumes),
 		checkFeatures(in.Features),
 		checkReports(in.Instances),
+		checkTaskResults(in.VolumeTasks),
 	)
 }
 

@@ -49,6 +49,8 @@ type App struct {
 	// Requested has the settings of rollouts as the user gave them. Rollout has them with the defaults for the target.
 	Requested RolloutSettings `gorm:"column:requested;serializer:json" json:"-"`
 	Rollout   Rollout         `gorm:"column:rollout;serializer:json" json:"rollout"`
+	// Backup has the settings for the backups of its volumes as the user gave them.
+	Backup BackupSettings `gorm:"column:backup;serializer:json" json:"backup"`
 	// Baseline is the number of replicas that had room when the last rollout began.
 	Baseline int `gorm:"column:baseline" json:"-"`
 	// ProgressAt is the time of the rollout's last step. Its deadline counts from then.
@@ -125,6 +127,8 @@ type Replica struct {
 	Forwarded bool `json:"forwarded,omitempty"`
 	// Flapped is the reason why the replica stopped being healthy before it was Serving.
 	Flapped string `json:"flapped,omitempty"`
+	// Abandoned reports that an operator has recovered the app elsewhere, although the replica may still run.
+	Abandoned bool `json:"abandoned,omitempty"`
 }
 
 // ReplicaName returns the name of a replica's service and instance.

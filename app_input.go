@@ -42,6 +42,10 @@ type AppSettings struct {
 	DrainFor           *time.Duration     `json:"drainFor,omitzero"`
 	// BeforeDeploy is a command that must succeed in an instance of a new release before its first replica starts.
 	BeforeDeploy []string `json:"beforeDeploy,omitzero"`
+	// Exclusive forbids that a replica ever runs beside its replacement.
+	Exclusive *bool `json:"exclusive,omitzero"`
+	// OnePerNode forbids that a node has two replicas, except for one and its replacement.
+	OnePerNode *bool `json:"onePerNode,omitzero"`
 }
 
 // RolloutSettings are the fields of Rollout; nil: the default. They are not part of a release.
@@ -58,6 +62,7 @@ type DeployAppInput struct {
 	Replicas *int   `json:"replicas,omitzero"`
 	AppSettings
 	RolloutSettings
+	BackupSettings
 	Env       Map      `json:"env,omitzero"` // added to the variables of the app
 	RemoveEnv []string `json:"removeEnv,omitzero"`
 	// Reset names the settings that return to their default.
@@ -70,8 +75,8 @@ type DeployAppInput struct {
 
 // AppSettingNames returns the names that DeployAppInput.Reset accepts.
 func AppSettingNames() (names []string) {
-	for _, t := range []reflect.Type{reflect.TypeFor[AppSettings](), reflect.TypeFor[RolloutSettings]()} {
-		for f := range t.Fields() {
+	for _, settings := range []any{AppSettings{}, RolloutSettings{}, BackupSettings{}} {
+		for f := range reflect.TypeOf(settings).Fields() {
 			names = append(names, settingName(f))
 		}
 	}
@@ -111,6 +116,7 @@ func (in *DeployAppInput) Validate() error {
 		checkAppName("project", cmp.Or(in.Project, DefaultProject)),
 		CheckReplicas(valueOr(in.Replicas, 1)),
 		in.RolloutSettings.validate(),
+		in.BackupSettings.validate(),
 		checkEnv(in.Env),
 		checkWords("beforeDeploy", in.BeforeDeploy),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
@@ -153,13 +159,13 @@ func (s RolloutSettings) validate() error {
 }
 
 // For returns the settings with the defaults for a release. Replicas that keep data are stopped first by default, and
-// always if each has separate volumes.
+// always if each has separate volumes or the app is exclusive.
 func (s RolloutSettings) For(r *Release) Rollout {
 	out := Rollout{Surge: 1, Deadline: valueOr(s.Deadline, DefaultDeadline+r.stableFor())}
-	if r.KeepsData() {
+	if r.KeepsData() || r.Exclusive {
 		out.Surge = 0
 	}
-	if len(r.OwnVolumes()) == 0 {
+	if len(r.OwnVolumes()) == 0 && !r.Exclusive {
 		out.Surge = valueOr(s.Surge, out.Surge)
 	}
 	if out.Unavailable = valueOr(s.Unavailable, 0); out.Surge == 0 {
@@ -178,6 +184,8 @@ func (s RolloutSettings) Check(r *Release) error {
 	case len(own) > 0 && valueOr(s.Surge, 0) > 0:
 		return InvalidField("surge", "the image keeps %s in a volume of each replica, which its replacement takes "+
 			"over; use 0, or mount a volume there that replicas can share", own[0])
+	case r.Exclusive && valueOr(s.Surge, 0) > 0:
+		return InvalidField("surge", "a replica of an exclusive app ends before its replacement starts; use 0")
 	case out.Surge == 0 && valueOr(s.Unavailable, 1) == 0:
 		return InvalidField("unavailable", "surge is 0 too, so no replica could be replaced; set one of them to 1")
 	case out.Deadline <= r.Spec.StableFor:

@@ -22,6 +22,8 @@ const (
 	KindRegistration ChangeKind = "REGISTRATION"
 	KindApp          ChangeKind = "APP"
 	KindRelease      ChangeKind = "RELEASE"
+	KindVolume       ChangeKind = "VOLUME"
+	KindVolumeJob    ChangeKind = "VOLUME_JOB"
 	// Changes of access keys and join tokens are internal: no query or subscription returns them.
 	KindKey   ChangeKind = "KEY"
 	KindToken ChangeKind = "TOKEN"
@@ -58,6 +60,9 @@ type Change struct {
 	Token     *JoinToken `gorm:"-" json:"-"`
 	App       *App       `gorm:"-" json:"-"`
 	Release   *Release   `gorm:"-" json:"-"`
+
+	VolumeRecord *VolumeRecord `gorm:"-" json:"-"`
+	VolumeJob    *VolumeJob    `gorm:"-" json:"-"`
 }
 
 // Internal reports whether the change is only for servers of the cluster.
@@ -132,6 +137,10 @@ func (c *Change) object(renew bool) any {
 		return objectIn(&c.App, renew)
 	case KindRelease:
 		return objectIn(&c.Release, renew)
+	case KindVolume:
+		return objectIn(&c.VolumeRecord, renew)
+	case KindVolumeJob:
+		return objectIn(&c.VolumeJob, renew)
 	}
 	return nil
 }
@@ -301,6 +310,11 @@ type Batch struct {
 	// Sequences has the new values of changed sequences.
 	Sequences map[string]int64
 	Changes   []*Change
+
+	VolumeRecords        []*VolumeRecord
+	DeletedVolumeRecords []string // by name
+	VolumeJobs           []*VolumeJob
+	DeletedVolumeJobs    []string
 }
 
 // State is the content of a store without the change log, which is loaded into memory at the start. Nodes include
@@ -327,6 +341,9 @@ type State struct {
 	Starts []*ServerStart
 	// FormerEpochs lists the epochs that ended with a restore from a backup, oldest first.
 	FormerEpochs []*FormerEpoch
+
+	VolumeRecords []*VolumeRecord
+	VolumeJobs    []*VolumeJob
 }
 
 // FormerEpoch is a history of the change log that ended when its database was restored from a backup. Changes after
@@ -358,7 +375,7 @@ func (FormerEpoch) TableName() string { return "former_epochs" }
 
 // Sequences returns the names of all id sequences.
 func Sequences() []string {
-	return []string{InstanceSequence, ServiceSequence, KeySequence, TokenSequence, AppSequence}
+	return []string{InstanceSequence, ServiceSequence, KeySequence, TokenSequence, AppSequence, VolumeJobSequence}
 }
 
 // Retention determines how much of the change log is retained. Both limits apply.

@@ -95,6 +95,10 @@ const (
 	FeedFlawed ConditionName = "FEED_FLAWED"
 	// BackupLate: scheduled backups fail.
 	BackupLate ConditionName = "BACKUP_LATE"
+	// VolumeBackupLate: scheduled backups of a volume fail.
+	VolumeBackupLate ConditionName = "VOLUME_BACKUP_LATE"
+	// VolumeBackupUnverified: the last test restore of a volume has failed.
+	VolumeBackupUnverified ConditionName = "VOLUME_BACKUP_UNVERIFIED"
 	// DiskLow: the disk of the server's data is almost full; everything still works.
 	DiskLow ConditionName = "DISK_LOW"
 	// DiskFailed: the database cannot be written because its disk is full, read-only or broken.

@@ -8,11 +8,15 @@ import (
 // The features that agents advertise in Node.Features. An agent ignores settings that it does not know, so a service
 // that needs a feature is placed only on nodes that have it.
 const (
+	FeatureLeases         = "leases"           // stops an instance whose lease expires
 	FeatureOCIImages      = "oci-images"       // also capabilities, stop signals, HEALTHCHECK and exec's tools
 	FeatureRestartOnCheck = "restart-on-check" // applies RestartPolicy.OnCheck
 	FeatureServiceVolumes = "service-volumes"  // makes the user of a service the owner of its volumes
 	FeatureSharedPorts    = "shared-ports"     // spreads a node port over the replicas of an app
 	FeatureUploads        = "uploads"          // downloads the files of a service from the server
+	FeatureVolumeTasks    = "volume-tasks"     // backs up, restores and renames volumes
+	// FeatureRestic is advertised while restic is installed on the node.
+	FeatureRestic = "restic"
 )
 
 // MaxFeatures is the maximum number of features of a node.
@@ -22,7 +26,8 @@ const MaxFeatures = 256
 func Features() []string {
 	return []string{
 		architectureFeature + runtime.GOARCH,
-		FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts, FeatureUploads,
+		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
+		FeatureUploads, FeatureVolumeTasks,
 	}
 }
 

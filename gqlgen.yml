@@ -72,6 +72,14 @@ models:
     fields:
       releases: {resolver: true}
       services: {resolver: true}
+      backupPolicy: {resolver: true}
+      volumeRecords: {resolver: true}
+  VolumeBackupInput:
+    model: github.com/muster-cloud/muster.VolumeBackup
+  VolumeTaskResultInput:
+    model: github.com/muster-cloud/muster.VolumeTaskResult
+  VolumeResultInput:
+    model: github.com/muster-cloud/muster.VolumeResult
   ReleaseSpec:
     model: github.com/muster-cloud/muster.DeployServiceInput
   RegistrationChange:

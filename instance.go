@@ -76,6 +76,11 @@ type Instance struct {
 	AddedCapabilities []string `gorm:"column:added_capabilities;serializer:json" json:"addedCapabilities,omitempty"`
 	// CapabilityMask is the CapabilitySet.Mask that its node reported.
 	CapabilityMask string `gorm:"column:capability_mask" json:"capabilityMask,omitempty"`
+	// Lease is how long the instance may run after its node has last fetched its assignments; 0: without a limit. It
+	// returns to 0 when the instance is known to have ended for good.
+	Lease time.Duration `gorm:"column:lease" json:"lease,omitempty"`
+	// Isolated reports that the instance has no network but its loopback.
+	Isolated bool `gorm:"column:isolated" json:"isolated,omitempty"`
 	// PinnedNode is the node that the launch requested, if any.
 	PinnedNode NodeUID `gorm:"column:pinned_node" json:"pinnedNode"`
 	// Env can contain secrets. It is sent only to the node and is not in the change log.
@@ -83,6 +88,9 @@ type Instance struct {
 	// Output is the end of the console output, after the instance has ended; not in the change log.
 	Output string `gorm:"column:output" json:"-"`
 }
+
+// LeaseExpired is the reason of an instance that was stopped because its lease was not renewed.
+const LeaseExpired = "its lease expired: its node could not reach the server"
 
 // TableName returns the name of the database table.
 func (Instance) TableName() string { return "instances" }

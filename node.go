@@ -164,6 +164,8 @@ type Drain struct {
 	Deadline *time.Time `json:"deadline"` // nil: none
 	Stopping bool       `json:"stopping"` // the deadline has passed
 	Done     *time.Time `json:"done"`     // time at which the last instance ended
+	// Removes reports that the node is removed as soon as its replicas have moved.
+	Removes bool `json:"removes,omitempty"`
 }
 
 // DrainNodeInput requests a drain.
@@ -327,3 +329,23 @@ type NodeConnection struct {
 
 // TotalCount returns the number of all matching nodes.
 func (c *NodeConnection) TotalCount() int { return c.Count() }
+
+// Move says what a drain would do with an instance.
+type Move struct {
+	Instance InstanceID `json:"instance"`
+	Name     string     `json:"name"`
+	App      string     `json:"app"` // see AppPath; empty if the instance is no replica
+	Action   MoveAction `json:"action"`
+	Node     NodeID     `json:"node"`   // of the replacement; empty if the instance stays
+	Reason   string     `json:"reason"` // why it stays
+}
+
+// MoveAction is the effect of a drain on an instance.
+type MoveAction string
+
+// The effects of a drain.
+const (
+	MoveReplica   MoveAction = "MOVE"       // the replacement serves before the replica ends
+	MoveStopFirst MoveAction = "STOP_FIRST" // the replica ends before the replacement starts
+	MoveStay      MoveAction = "STAY"       // it runs until it ends, or until the deadline of the drain
+)

@@ -18,6 +18,8 @@ type Release struct {
 	Spec         DeployServiceInput `gorm:"column:spec;serializer:json" json:"spec"`
 	BeforeDeploy []string           `gorm:"column:before_deploy;serializer:json" json:"beforeDeploy"`
 	EnvNames     []string           `gorm:"column:env_names;serializer:json" json:"envNames"`
+	Exclusive    bool               `gorm:"column:exclusive" json:"exclusive"`
+	OnePerNode   bool               `gorm:"column:one_per_node" json:"onePerNode"`
 	// ImageDigest pins the image; empty for a local image of the nodes.
 	ImageDigest string `gorm:"column:image_digest" json:"imageDigest"`
 	// OCI describes the pinned image without its layers; nil for a file tree.
@@ -71,6 +73,19 @@ func (r *Release) KeepsData() bool {
 	return len(r.OwnVolumes()) > 0 ||
 		slices.ContainsFunc(r.Spec.Volumes, func(m VolumeMount) bool { return !m.ReadOnly })
 }
+
+// HasVolumes reports whether replicas mount named volumes.
+func (r *Release) HasVolumes() bool {
+	return len(r.OwnVolumes()) > 0 ||
+		slices.ContainsFunc(r.Spec.Volumes, func(m VolumeMount) bool { return m.Name != "" })
+}
+
+// Tied reports whether data ties replicas to their node, so that they never move by themselves. The host directories of
+// an exclusive app count as shared storage.
+func (r *Release) Tied() bool { return r.HasVolumes() || r.KeepsData() && !r.Exclusive }
+
+// Leased reports whether replicas hold a lease: they are exclusive, and could be replaced on another node.
+func (r *Release) Leased() bool { return r.Exclusive && !r.Tied() && r.Spec.NodeID == nil }
 
 // ReleaseStatus is the status of a release.
 type ReleaseStatus string

@@ -13,6 +13,7 @@ func NewRelease(app *App, s AppSettings, env Map, image *Image) (*Release, error
 	in := s.service(app.Name)
 	in.Env = env
 	r := &Release{Settings: s, Env: env, EnvNames: append([]string{}, EnvNamesOf(env)...), BeforeDeploy: []string{}}
+	r.Exclusive, r.OnePerNode = valueOr(s.Exclusive, false), valueOr(s.OnePerNode, false)
 	if image != nil {
 		in.Image, r.ImageDigest, r.Boot = image.Name, image.Digest, image.Boot
 		if image.OCI != nil {

@@ -69,7 +69,7 @@ type Options struct {
 type Agent struct {
 	o Options
 
-	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue signal
+	fetchDue, passDue, reportDue, registerDue, attendDue, routeDue, tasksDue signal
 
 	services *deploy.Manager
 	sessions sync.WaitGroup // running commands
@@ -112,7 +112,8 @@ type state struct {
 	hangUp       func()             // closes the connection for the registry's requests; nil: there is none
 	// conditions are the node's problems, by the part of the agent that has found them.
 	conditions map[string][]muster.NodeConditionInput
-	records    serviceRecords // from the last assignments, or from an earlier agent
+	results    map[taskID]muster.VolumeTaskResult // of the assigned tasks that have ended
+	records    serviceRecords                     // from the last assignments, or from an earlier agent
 }
 
 // New returns an agent. Run starts its work. INVALID: a required option is missing.
@@ -153,11 +154,11 @@ func New(o Options) (*Agent, error) {
 	a := &Agent{
 		o: o, ports: make(chan port, 1),
 		fetchDue: newSignal(), passDue: newSignal(), reportDue: newSignal(),
-		registerDue: newSignal(), attendDue: newSignal(), routeDue: newSignal(),
+		registerDue: newSignal(), attendDue: newSignal(), routeDue: newSignal(), tasksDue: newSignal(),
 		state: state{
 			interval: o.Interval,
 			busy:     map[string]step{}, failed: map[string]string{},
-			pulls:  map[string]pull{},
+			pulls: map[string]pull{}, results: map[taskID]muster.VolumeTaskResult{},
 			remove: map[string]bool{}, revive: map[string]bool{},
 		},
 	}
@@ -204,6 +205,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.route(ctx) })
 	group.Go(func() error { return a.watchNetwork(ctx) })
 	group.Go(func() error { return a.reconcile(ctx) })
+	group.Go(func() error { return a.runVolumeTasks(ctx) })
 	group.Go(func() error { return a.services.Run(ctx) })
 	err = group.Wait()
 	a.sessions.Wait()

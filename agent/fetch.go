@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// fetch fetches the assignments whenever they may have changed.
+// fetch fetches the assignments whenever they may have changed, and after each heartbeat if they have leases.
 func (a *Agent) fetch(ctx context.Context) error {
 	return a.whenever(ctx, a.fetchDue, "the assignments could not be fetched", a.fetchOnce)
 }
@@ -16,6 +16,7 @@ func (a *Agent) fetchOnce(ctx context.Context) error {
 	if is.UID == "" || !a.isRegistered() {
 		return nil // registering triggers a fetch
 	}
+	asked := a.leaseClock()
 	desired, err := a.o.Registry.Assignments(ctx, is.UID, is.Incarnation)
 	if err != nil {
 		return err
@@ -25,7 +26,12 @@ func (a *Agent) fetchOnce(ctx context.Context) error {
 	a.state.desired, a.state.fetched = desired, time.Now()
 	a.pruneLocked()
 	a.giveUpPullsLocked()
+	// Under mu, so that no machine gets a lease from newer assignments than its services, or is launched without it.
+	if hasLeases(desired) || hasLeases(before) {
+		a.renewLeases(ctx, desired, asked)
+	}
 	a.mu.Unlock()
+	a.tasksDue.raise()
 	if before == nil || before.Epoch != desired.Epoch || before.DesiredRevision != desired.DesiredRevision {
 		a.o.Logger.Info("the desired state changed", "node", a.o.ID,
 			"revision", desired.DesiredRevision, "instances", len(desired.Instances))

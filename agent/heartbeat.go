@@ -65,7 +65,7 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 		Incarnation: is.Incarnation, Version: a.o.Version, BootID: a.o.BootID,
 		Images: report.Images, Volumes: report.Volumes, HostPaths: a.hostPaths(), DiskLimits: diskLimits,
 		Epoch: report.Epoch, AppliedRevision: report.AppliedRevision, Instances: report.Instances,
-		Features: muster.Features(),
+		Features: a.features(),
 	}
 	a.mu.Unlock()
 	if is.UID != "" {
@@ -159,7 +159,8 @@ func (a *Agent) beatOnce(ctx context.Context) error {
 	desired := a.state.desired
 	a.state.peersTag = beat.Peers
 	a.mu.Unlock()
-	if desired == nil || desired.Epoch != beat.Epoch || desired.DesiredRevision != beat.DesiredRevision {
+	if desired == nil || desired.Epoch != beat.Epoch || desired.DesiredRevision != beat.DesiredRevision ||
+		hasLeases(desired) {
 		a.fetchDue.raise()
 	}
 	a.passDue.raise() // in case the driver has missed a change

@@ -158,7 +158,7 @@ func bare(addr string) string {
 func (a *Agent) inventory(ctx context.Context) (*muster.ReportInstancesInput, error) {
 	is, _ := a.identity()
 	a.mu.Lock() // before listing: later changes trigger another report
-	told := a.state.told
+	told, results := a.state.told, a.resultsLocked()
 	v := view{
 		desired: a.state.desired, fetched: a.state.fetched,
 		busy: maps.Clone(a.state.busy), notes: a.notesLocked(), former: is.Former,
@@ -172,7 +172,8 @@ func (a *Agent) inventory(ctx context.Context) (*muster.ReportInstancesInput, er
 	if err != nil {
 		return nil, fmt.Errorf("list the instances: %w", err)
 	}
-	r := &muster.ReportInstancesInput{Instances: fit(v.reports(machines))}
+	r := &muster.ReportInstancesInput{Instances: fit(v.reports(machines)), VolumeTasks: results}
+	r.Features = a.features() // restic may have been installed, or the server upgraded, since the node registered
 	a.withServices(r.Instances)
 	a.withRecords(r.Instances)
 	// Only the revision that the manager of services knows: if a service is missing in the report, it counts as

@@ -306,7 +306,7 @@ func specOf(s step) (driver.Spec, error) {
 		Hostname: w.Name, Image: w.BaseImage, ImageDigest: w.ImageDigest,
 		Command: w.Command, Env: w.Env, CPUPercent: w.CPULimit, MemoryMB: w.MemLimitMB,
 		Volumes: w.Volumes, DiskLimitMB: w.DiskLimitMB,
-		Entrypoint: w.Entrypoint, Idle: w.Idle, Capabilities: w.Capabilities,
+		Entrypoint: w.Entrypoint, Idle: w.Idle, Capabilities: w.Capabilities, Lease: w.Lease,
 	}
 	if spec.Hostname == "" {
 		spec.Hostname = string(w.ID)

@@ -3,8 +3,6 @@ package agent
 import (
 	"context"
 	"reflect"
-
-	"github.com/muster-cloud/muster"
 )
 
 // report sends a report to the registry whenever the state of the node may have changed. A report that failed is not
@@ -32,7 +30,6 @@ func (a *Agent) reportOnce(ctx context.Context) error {
 	a.state.sequence++
 	sent := *report
 	sent.Sequence = a.state.sequence
-	sent.Features = muster.Features() // the server may have been upgraded since the node registered
 	a.mu.Unlock()
 	remove, err := a.o.Registry.ReportInstances(ctx, sent)
 	a.mu.Lock()

@@ -48,6 +48,9 @@ func (a *Agent) checkAbilities(w *muster.Assignment) error {
 	if _, ok := a.o.Driver.(driver.Volumes); !ok && len(w.Volumes) > 0 {
 		return errors.New("this node does not support volumes: launch the instance on another node")
 	}
+	if _, ok := a.o.Driver.(driver.Leases); !ok && w.Lease > 0 {
+		return errors.New("this node cannot enforce leases, which exclusive apps need")
+	}
 	if _, ok := a.o.Driver.(driver.Disks); !ok && w.DiskLimitMB > 0 {
 		return errors.New("this node cannot limit disks: launch the instance on another node, or without a limit")
 	}

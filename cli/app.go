@@ -15,7 +15,7 @@ const anApp = "an app's name, PROJECT/NAME or id"
 func (a *app) appCommand() *cobra.Command {
 	return group("app", "Apps: equal replicas that are updated without an outage",
 		a.appListCommand(), a.appShowCommand(), a.appHistoryCommand(), a.appScaleCommand(),
-		a.appRollbackCommand(), a.appRestartCommand(), a.appLogsCommand(),
+		a.appRollbackCommand(), a.appRestartCommand(), a.appRecoverCommand(), a.appLogsCommand(),
 		a.appVerbCommand("stop", "Remove all replicas; settings, releases and volumes stay", (*client.Client).StopApp),
 		a.appVerbCommand("start", "Start the replicas of a stopped app", (*client.Client).StartApp),
 		a.appVerbCommand("pause", "Keep a rollout from replacing further replicas", (*client.Client).PauseRollout),

@@ -21,11 +21,13 @@ func readAppFile(
 		Upload   string     `json:"upload"`
 		muster.AppSettings
 		muster.RolloutSettings
+		muster.BackupSettings
 		limitKeys
 	}
 	rules := inputFileRules()
 	maps.Copy(rules, map[string]yamlfile.Field{
 		"project": {Example: muster.DefaultProject}, "replicas": {Example: "3"}, "deadline": {Example: "5m"},
+		"backupEvery": {Example: "1h"}, "verifyEvery": {Example: "24h"}, "backupPause": {Example: "30s"},
 	})
 	if file, err = decodeWithRules(stdin, name, &content, rules); err != nil {
 		return in, "", nil, err
@@ -47,6 +49,7 @@ func readAppFile(
 	}
 	return muster.DeployAppInput{
 		Name: content.Name, Project: content.Project, Replicas: content.Replicas, Env: content.Env,
-		AppSettings: *s, RolloutSettings: content.RolloutSettings, Replace: true,
+		AppSettings: *s, RolloutSettings: content.RolloutSettings, BackupSettings: content.BackupSettings,
+		Replace: true,
 	}, content.Upload, file, nil
 }

@@ -22,6 +22,8 @@ type appFlags struct {
 	deadline                     time.Duration
 	beforeDeploy                 string
 	removeEnv, reset             []string
+	backup                       appBackupFlags
+	exclusive, onePerNode        bool
 	plan, pull                   bool
 }
 
@@ -62,6 +64,10 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 	f.DurationVar(&d.deadline, "deadline", 0, "time without progress after which a release fails; at first 5m")
 	f.StringVar(&d.beforeDeploy, "before-deploy", "",
 		"`COMMAND` that must succeed in an instance of each new release first, such as a migration; '': none")
+	f.BoolVar(&d.exclusive, "exclusive", false,
+		"never run a replica beside its replacement; without a volume, it stops when its node loses the server")
+	f.BoolVar(&d.onePerNode, "one-per-node", false, "let replicas wait rather than put two on a node")
+	d.backup.declare(f)
 	f.StringSliceVar(&d.removeEnv, "remove-env", nil, "`NAME` of a variable to remove; may be repeated")
 	f.StringSliceVar(&d.reset, "reset", nil,
 		"`SETTING` to return to its default, such as command or volume; may be repeated")
@@ -207,12 +213,11 @@ func (d *appFlags) rollout(in *muster.DeployAppInput) error {
 	set(f, "surge", &in.Surge, d.surge)
 	set(f, "unavailable", &in.Unavailable, d.unavailable)
 	set(f, "deadline", &in.Deadline, d.deadline)
-	if f.Changed("before-deploy") {
-		command, err := splitWords(d.beforeDeploy, " \t\n")
-		if err != nil {
-			return usageError("--before-deploy: %w", err)
-		}
-		in.BeforeDeploy = append([]string{}, command...)
+	set(f, "exclusive", &in.Exclusive, d.exclusive)
+	set(f, "one-per-node", &in.OnePerNode, d.onePerNode)
+	err := cmp.Or(setCommand(f, "before-deploy", &in.BeforeDeploy, d.beforeDeploy), d.backup.onto(f, &in.BackupSettings))
+	if err != nil {
+		return err
 	}
 	fields := map[string]string{}
 	for _, field := range muster.AppSettingNames() {

@@ -85,9 +85,10 @@ func releaseText(o *client.App) string {
 
 // appDetails is an app with its releases and replicas.
 type appDetails struct {
-	App      *client.App       `json:"app"`
-	Releases []*client.Release `json:"releases"`
-	Services []*client.Service `json:"services"`
+	App      *client.App        `json:"app"`
+	Releases []*client.Release  `json:"releases"`
+	Services []*client.Service  `json:"services"`
+	Backups  *client.AppBackups `json:"backups"`
 }
 
 func readApp(ctx context.Context, api *client.Client, id muster.AppID) (d appDetails, err error) {
@@ -95,6 +96,9 @@ func readApp(ctx context.Context, api *client.Client, id muster.AppID) (d appDet
 		return d, err
 	}
 	if d.Releases, err = api.AppReleases(ctx, d.App.ID); err != nil {
+		return d, err
+	}
+	if d.Backups, err = api.AppBackups(ctx, d.App.ID); err != nil {
 		return d, err
 	}
 	d.Services, err = api.AppServices(ctx, d.App.ID)
@@ -138,14 +142,48 @@ func (a *app) printApp(w io.Writer, d appDetails) {
 	if r := shownRelease(o, d.Releases); r != nil {
 		shown = append(shown, releaseFields(r)...)
 	}
+	records := make([]*muster.VolumeRecord, len(d.Backups.VolumeRecords))
+	for k := range records {
+		records[k] = &d.Backups.VolumeRecords[k]
+	}
+	if p := &d.Backups.BackupPolicy; len(records) > 0 || p.Every > 0 {
+		shown = append(shown, "backups", policyText(p), "before backup", words(p.Before), "after backup", words(p.After))
+	}
 	fields(w, a.painter(), append(shown, "created", o.CreatedAt.Format(time.RFC3339))...)
 	if len(d.Services) > 0 {
 		_, _ = fmt.Fprintln(w)
 		a.printReplicas(w, d.Services)
 	}
+	if len(records) > 0 {
+		_, _ = fmt.Fprintln(w)
+		printRecords(w, records)
+	}
 	if len(d.Releases) > 0 && d.Releases[0].Status == muster.ReleaseFailed {
 		printFailure(w, d.Releases[0])
 	}
+}
+
+func policyText(p *muster.BackupPolicy) string {
+	if p.Every == 0 {
+		return "not scheduled, so the data is lost with its node; see --backup-every of muster deploy"
+	}
+	text := fmt.Sprintf("every %s; keeps the newest %d, and one for each of %d days", span(p.Every), p.Keep, p.KeepDays)
+	if p.VerifyEvery > 0 {
+		text += "; verified every " + span(p.VerifyEvery)
+	}
+	return text
+}
+
+// placementText returns the rules for the places of a release's replicas, apart from its node and selector.
+func placementText(r *client.Release) string {
+	var rules []string
+	if r.Exclusive {
+		rules = append(rules, "exclusive")
+	}
+	if r.OnePerNode {
+		rules = append(rules, "one per node")
+	}
+	return strings.Join(rules, ", ")
 }
 
 // releaseFields returns the names and values of a release's settings.
@@ -172,7 +210,7 @@ func releaseFields(r *client.Release) []string {
 		"size", fmt.Sprintf("%d%% of a core, %d MiB", s.CPULimit, s.MemLimitMB), "disk MiB", positive(s.DiskLimitMB),
 		"volumes", strings.Join(volumes, ", "), "capabilities", strings.Join(s.Capabilities, ", "),
 		"labels", pairs(*cmp.Or(s.Labels, &muster.Map{})), "node", *cmp.Or(s.NodeID, new("")),
-		"node selector", pairs(*cmp.Or(s.NodeSelector, &muster.Map{})),
+		"node selector", pairs(*cmp.Or(s.NodeSelector, &muster.Map{})), "placement", placementText(r),
 		"port", positive(s.Port), "publish", publish, "checks", strings.Join(checks, ", "),
 		"restart", restartText(&client.Service{Restart: s.Restart}),
 		"registers", registrationTexts(s.RegisterWhenStable),
@@ -240,6 +278,11 @@ func (a *app) printHistory(w io.Writer, releases []*client.Release) {
 	}
 }
 
+// waitsForRoom reports whether replicas wait for room, and not for a lost volume.
+func waitsForRoom(o *client.App) bool {
+	return o.WaitingReplicas > 0 && !strings.Contains(o.StatusReason, "muster app recover")
+}
+
 // app explains an app by its status and by the replicas that are not healthy.
 func (w *answer) app(ctx context.Context, api *client.Client) error {
 	d, err := readApp(ctx, api, muster.AppID(w.ID))
@@ -259,7 +302,12 @@ func (w *answer) app(ctx context.Context, api *client.Client) error {
 			w.advise("see muster why %s", s.ID)
 		}
 	}
-	if o.WaitingReplicas > 0 {
+	for k := range d.Backups.VolumeRecords {
+		if record := &d.Backups.VolumeRecords[k]; len(record.Kept) > 0 {
+			w.because("a restore has kept the former data of %s as %s", record.Name, keptText(record))
+		}
+	}
+	if waitsForRoom(o) {
 		w.advise("add a node, free room on one, or use muster app scale %s", pathOf(o))
 	}
 	if len(d.Releases) > 0 && d.Releases[0].Status == muster.ReleaseFailed {

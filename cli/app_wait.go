@@ -141,6 +141,8 @@ func (w *appWait) judge(ctx context.Context, requested *client.App) (done bool, 
 		return true, &waitError{fmt.Sprintf("%s is %s because of a later request", o.Name, o.Status)}
 	case w.release != nil && (o.TargetRelease != w.release.Number || o.Status == muster.AppRunning):
 		return w.judgeRelease(ctx)
+	case o.Status == muster.AppDegraded && o.WaitingReplicas > 0 && !waitsForRoom(o):
+		return true, &waitError{o.Name + " is DEGRADED: " + o.StatusReason}
 	case o.Status == muster.AppDegraded && o.WaitingReplicas > 0:
 		return true, &waitError{fmt.Sprintf("%s is DEGRADED: %s; add room, or scale it down", o.Name, o.StatusReason)}
 	case o.Status == muster.AppPaused && requested.Paused && !w.pauses:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,17 +14,26 @@ import (
 	"github.com/muster-cloud/muster/client"
 )
 
+const drainLong = `Cordon a node, and move the replicas of apps to other nodes: each ends after its
+replacement is healthy and published. Other instances, and replicas that cannot move, run
+until they end, or are stopped at the deadline.`
+
 func (a *app) nodeDrainCommand() *cobra.Command {
 	var in muster.DrainNodeInput
 	var deadline time.Duration
 	var w waitFlags
+	var plan bool
 	c := &cobra.Command{
-		Use:     "drain NODE",
-		Short:   "Wait until a node's instances have ended, and stop the rest at a deadline",
-		Args:    exactly(1, "a node's id or uid"),
-		Example: "  muster node drain web-1 --deadline 10m --wait\n  muster node uncordon web-1   # cancels it",
+		Use:   "drain NODE",
+		Short: "Move the replicas of apps away from a node, and wait for its other instances",
+		Long:  drainLong,
+		Args:  exactly(1, "a node's id or uid"),
+		Example: "  muster node drain web-1 --plan\n  muster node drain web-1 --deadline 10m --wait\n" +
+			"  muster node uncordon web-1   # cancels it",
 		RunE: func(c *cobra.Command, args []string) error {
-			in.ID = args[0]
+			if in.ID = args[0]; plan {
+				return a.planDrain(c.Context(), in.ID)
+			}
 			if c.Flags().Changed("deadline") {
 				in.Deadline = &deadline
 			}
@@ -33,6 +43,7 @@ func (a *app) nodeDrainCommand() *cobra.Command {
 	c.Flags().DurationVar(&deadline, "deadline", 0,
 		"time that instances get to end by themselves; 0s: stop them now; if unset, there is no limit")
 	c.Flags().StringVar(&in.Reason, "reason", "", "reason to record in the change log")
+	c.Flags().BoolVar(&plan, "plan", false, "print what would move where and what cannot, and change nothing")
 	w.declare(c.Flags())
 	return c
 }
@@ -46,12 +57,95 @@ func (a *app) drain(ctx context.Context, in muster.DrainNodeInput, w waitFlags) 
 	if err != nil {
 		return err
 	}
+	moves, _ := api.PlanDrain(ctx, string(n.UID)) // it only adds a warning
+	for _, m := range moves {
+		if m.App != "" && m.Action == muster.MoveStay {
+			a.say("%s cannot move: %s", m.Name, oneLine(m.Reason))
+		}
+	}
 	if w.wanted {
 		if n, err = a.awaitDrained(ctx, api, n, w.timeout); err != nil {
 			return err
 		}
 	}
 	return a.write(n, func(out io.Writer) { a.printNodes(out, []*client.Node{n}) })
+}
+
+func (a *app) planDrain(ctx context.Context, id string) error {
+	api, err := a.connect()
+	if err != nil {
+		return err
+	}
+	moves, err := api.PlanDrain(ctx, id)
+	if err != nil {
+		return err
+	}
+	return a.write(moves, func(w io.Writer) {
+		if len(moves) == 0 {
+			_, _ = fmt.Fprintf(w, "no instance runs on %s\n", oneLine(id))
+			return
+		}
+		t := &table{whole: []int{0, 1, 2, 3, 4, 5}}
+		t.add("INSTANCE", "NAME", "APP", "ACTION", "TO", "REASON")
+		for _, m := range moves {
+			t.add(string(m.Instance), m.Name, m.App, string(m.Action), string(m.Node), m.Reason)
+		}
+		t.print(w)
+	})
+}
+
+const nodeRemoveLong = `Remove a node from the cluster; its instances become LOST. If the node is HEALTHY, the
+replicas of apps move to other nodes first, as in a drain, and the command waits for that.`
+
+// removePatience is how long node remove waits for replicas to move.
+const removePatience = 30 * time.Minute
+
+func (a *app) nodeRemoveCommand() *cobra.Command {
+	var force bool
+	c := &cobra.Command{
+		Use: "remove NODE", Short: "Remove a node from the cluster; its instances become LOST", Long: nodeRemoveLong,
+		Args: exactly(1, "a node's id or uid"),
+		RunE: func(c *cobra.Command, args []string) error {
+			return a.withNode(c.Context(), printNodeEnd, func(ctx context.Context, api *client.Client) (*client.Node, error) {
+				if force {
+					return api.RemoveNode(ctx, args[0])
+				}
+				return a.retireNode(ctx, api, args[0])
+			})
+		},
+	}
+	c.Flags().BoolVar(&force, "force", false, "remove it at once, without moving replicas first")
+	return c
+}
+
+// retireNode removes a node after its replicas have moved.
+func (a *app) retireNode(ctx context.Context, api *client.Client, id string) (*client.Node, error) {
+	n, err := api.RetireNode(ctx, id)
+	if muster.CodeOf(err) == muster.Invalid && strings.Contains(err.Error(), "moveReplicas") { // an older server
+		return api.RemoveNode(ctx, id)
+	}
+	if err != nil || n.Status == muster.Removed {
+		return n, err
+	}
+	a.say("moving the replicas of %s first; muster node uncordon %[1]s cancels the removal", n.ID)
+	for deadline := time.Now().Add(removePatience); time.Now().Before(deadline); {
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(jobPoll):
+		}
+		switch now, err := api.Node(ctx, string(n.UID)); {
+		case muster.CodeOf(err) == muster.NotFound:
+			n.Status, n.StatusReason, n.Drain = muster.Removed, "removed after its replicas had moved", nil
+			return n, nil
+		case err != nil && muster.CodeOf(err) != muster.Unavailable:
+			return nil, err
+		case err == nil && (now.Drain == nil || !now.Drain.Removes):
+			return nil, &waitError{fmt.Sprintf("the removal of %s was cancelled", n.ID)}
+		}
+	}
+	return nil, &waitError{fmt.Sprintf("%s still has replicas after %s; the removal continues, see muster app list",
+		n.ID, span(removePatience))}
 }
 
 // drainText describes the progress of a drain; empty if there is none.
@@ -61,6 +155,8 @@ func drainText(d *client.Drain) string {
 		return ""
 	case d.Done != nil:
 		return "done at " + moment(d.Done) + "; muster node uncordon ends it"
+	case d.Removes:
+		return "until its replicas have moved; then the node is removed"
 	case d.Deadline == nil:
 		return "until nothing runs, since " + d.Since.Format(time.RFC3339)
 	case d.Stopping:

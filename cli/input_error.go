@@ -66,6 +66,9 @@ func flagOfField(field string) (flag, below string) {
 		"restart.onCheck": "--restart-on-check",
 		"replicas":        "--replicas", "surge": "--surge", "unavailable": "--unavailable", "deadline": "--deadline",
 		"beforeDeploy": "--before-deploy", "removeEnv": "--remove-env", "project": "NAME",
+		"exclusive": "--exclusive", "onePerNode": "--one-per-node", "backupEvery": "--backup-every",
+		"backupKeep": "--backup-keep", "backupKeepDays": "--backup-keep-days", "backupPause": "--backup-pause",
+		"beforeBackup": "--before-backup", "afterBackup": "--after-backup", "verifyEvery": "--verify-every",
 		"skipImageCheck": "--skip-image-check", "requireReachable": "--require-reachable",
 	}
 	if flag, ok := flags[field]; ok {

@@ -153,19 +153,6 @@ func (a *app) nodeUncordonCommand() *cobra.Command {
 	}
 }
 
-func (a *app) nodeRemoveCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "remove NODE",
-		Short: "Remove a node from the cluster; its instances become LOST",
-		Args:  exactly(1, "a node's id or uid"),
-		RunE: func(c *cobra.Command, args []string) error {
-			return a.withNode(c.Context(), printNodeEnd, func(ctx context.Context, api *client.Client) (*client.Node, error) {
-				return api.RemoveNode(ctx, args[0])
-			})
-		},
-	}
-}
-
 func (a *app) nodeForgetCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "forget NODE",

@@ -105,6 +105,10 @@ func livenessFlags(f *pflag.FlagSet, o *server.Options) {
 		"interval between heartbeats of an agent")
 	f.DurationVar(&o.UnhealthyAfter, "unhealthy-after", o.UnhealthyAfter,
 		"time without a heartbeat after which a node is UNHEALTHY")
+	f.StringVar(&o.VolumeBackupTo, "volume-backup-to", "",
+		"`PLACE` for the backups of volumes: a directory or s3://BUCKET/PREFIX; if unset, there are none")
+	f.DurationVar(&o.ReplaceAfter, "replace-after", o.ReplaceAfter,
+		"time that a node is UNHEALTHY before its replicas are started on other nodes")
 	f.DurationVar(&o.PruneAfter, "prune-after", o.PruneAfter, "time without a heartbeat after which a node is pruned")
 	f.DurationVar(&o.BrakeMax, "brake-max", o.BrakeMax,
 		"maximum time that the brake stops pruning after many nodes fell silent at once")

@@ -53,7 +53,8 @@ func usesShared(command, flag string) bool {
 		return !among("no-color")
 	case "backup create", "ca rotate", "ca show", "image import", "image list", "image remove", "instance label",
 		"instance logs", "key create", "key rotate", "logs", "node forget", "node label", "node remove", "playground",
-		"registration prometheus", "render", "service logs", "token create", "token list", "token revoke":
+		"registration prometheus", "render", "service logs", "token create", "token list", "token revoke",
+		"volume key create", "volume key import", "volume key show":
 		return !among("no-color")
 	}
 	return true

@@ -16,7 +16,9 @@ import (
 
 func (a *app) volumeCommand() *cobra.Command {
 	return group("volume", "Volumes: directories on nodes that outlive instances",
-		a.volumeListCommand(), a.volumeRemoveCommand())
+		a.volumeListCommand(), a.volumeRemoveCommand(), a.volumeBackupCommand(), a.volumeRestoreCommand(),
+		a.volumeListBackupsCommand(), a.volumeVerifyCommand(), a.volumeJobsCommand(), a.volumeCancelCommand(),
+		a.volumeKeyCommand())
 }
 
 func (a *app) volumeListCommand() *cobra.Command {

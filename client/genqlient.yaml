@@ -178,3 +178,35 @@ bindings:
   DeployAppInput:
     type: github.com/muster-cloud/muster.DeployAppInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalDeployAppInput
+  Move:
+    type: github.com/muster-cloud/muster.Move
+  RestoreVolumeInput:
+    type: github.com/muster-cloud/muster.RestoreVolumeInput
+  RecoverAppInput:
+    type: github.com/muster-cloud/muster.RecoverAppInput
+  JobVolume:
+    type: github.com/muster-cloud/muster.JobVolume
+  VolumeBackup:
+    type: github.com/muster-cloud/muster.VolumeBackup
+  KeptVolume:
+    type: github.com/muster-cloud/muster.KeptVolume
+  VolumeJobKind:
+    type: github.com/muster-cloud/muster.VolumeJobKind
+  VolumeJobStatus:
+    type: github.com/muster-cloud/muster.VolumeJobStatus
+  VolumeJob:
+    type: github.com/muster-cloud/muster.VolumeJob
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalVolumeJob
+    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalVolumeJob
+  VolumeRecord:
+    type: github.com/muster-cloud/muster.VolumeRecord
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalVolumeRecord
+    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalVolumeRecord
+  BackupPolicy:
+    type: github.com/muster-cloud/muster.BackupPolicy
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalBackupPolicy
+    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalBackupPolicy
+  Verification:
+    type: github.com/muster-cloud/muster.Verification
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalVerification
+    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalVerification

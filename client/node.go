@@ -156,3 +156,16 @@ func (c *Client) ForgetNode(ctx context.Context, id string) (*Node, error) {
 	}
 	return answer.Node, nil
 }
+
+// RetireNode is RemoveNode that first drains the replicas of a HEALTHY node. It then returns the node before it is
+// removed. CONFLICT: a replica cannot move.
+func (c *Client) RetireNode(ctx context.Context, id string) (*Node, error) {
+	return unwrap(ctx, c, once, with(operations.RetireNode, id),
+		func(a *operations.RetireNodeResponse) *Node { return a.RemoveNode.Node })
+}
+
+// PlanDrain returns what a drain would do with each instance that runs on a node (id or uid).
+func (c *Client) PlanDrain(ctx context.Context, id string) ([]muster.Move, error) {
+	return unwrap(ctx, c, repeat, with(operations.PlanDrain, id),
+		func(a *operations.PlanDrainResponse) []muster.Move { return a.PlanDrain })
+}

@@ -76,7 +76,11 @@ func (r *mutationResolver) LabelNode(ctx context.Context, input muster.LabelInpu
 }
 
 func (r *mutationResolver) RemoveNode(ctx context.Context, input generated.RemoveNodeInput) (*generated.RemoveNodePayload, error) {
-	n, revision, err := r.registry.RemoveNode(ctx, input.ID)
+	remove := r.registry.RemoveNode
+	if valueOf(input.MoveReplicas) {
+		remove = r.registry.RetireNode
+	}
+	n, revision, err := remove(ctx, input.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -132,4 +136,8 @@ func value[T any](p *T) (v T) {
 		v = *p
 	}
 	return v
+}
+
+func (r *queryResolver) PlanDrain(ctx context.Context, id string) ([]*muster.Move, error) {
+	return r.registry.PlanDrain(ctx, id)
 }

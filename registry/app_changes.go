@@ -36,11 +36,19 @@ func appChanges(before, after *muster.App) []muster.FieldChange {
 		if a == nil {
 			return nil
 		}
+		b := a.Backup
 		return []setting{
 			{"replicas", strconv.Itoa(a.Replicas)},
 			{"surge", strconv.Itoa(a.Rollout.Surge)},
 			{"unavailable", strconv.Itoa(a.Rollout.Unavailable)},
 			{"deadline", a.Rollout.Deadline.String()},
+			{"backupEvery", givenText(b.BackupEvery)},
+			{"backupKeep", givenText(b.BackupKeep)},
+			{"backupKeepDays", givenText(b.BackupKeepDays)},
+			{"backupPause", givenText(b.BackupPause)},
+			{"beforeBackup", joined(b.BeforeBackup, " ", word)},
+			{"afterBackup", joined(b.AfterBackup, " ", word)},
+			{"verifyEvery", givenText(b.VerifyEvery)},
 		}
 	}
 	changes := differences(list(before), list(after))
@@ -103,6 +111,8 @@ func releaseSettings(r *muster.Release) []setting {
 		{"labels", mapText(s.Labels)},
 		{"nodeId", node},
 		{"nodeSelector", mapText(s.NodeSelector)},
+		{"exclusive", keyValues(r.Exclusive)},
+		{"onePerNode", keyValues(r.OnePerNode)},
 		{"port", keyValues(s.Port)},
 		{"publish", keyValues(s.Publish)},
 		{"checks", joined(s.Checks, "; ", keyValues)},
@@ -112,6 +122,14 @@ func releaseSettings(r *muster.Release) []setting {
 		{"stableFor", s.StableFor.String()},
 		{"drainFor", s.DrainFor.String()},
 	}
+}
+
+// givenText returns a setting as text, or "" if it has its default.
+func givenText[T any](setting *T) string {
+	if setting == nil {
+		return ""
+	}
+	return fmt.Sprint(*setting)
 }
 
 // imageText returns the image of a release with the beginning of its digest.

@@ -152,8 +152,14 @@ func (r *Registry) merge(
 	if in.DeployURL == nil && release.Spec.DeployURL != "" { // the download stays pinned too
 		release.Spec.SHA256 = cmp.Or(release.Spec.SHA256, base.Spec.SHA256)
 	}
-	if release.KeepsData() && !base.KeepsData() && in.Surge == nil {
-		requested.Surge = nil // it was not chosen for replicas that share a volume
+	if (release.KeepsData() && !base.KeepsData() || release.Exclusive && !base.Exclusive) && in.Surge == nil {
+		requested.Surge = nil // it was not chosen for replicas that must not run twice
+		if in.Unavailable == nil && requested.Unavailable != nil && *requested.Unavailable == 0 {
+			requested.Unavailable = nil
+		}
+	}
+	if a.Backup = in.BackupOnto(a.Backup); in.BackupEvery != nil && *in.BackupEvery > 0 && !release.HasVolumes() {
+		return nil, muster.InvalidField("backupEvery", "the app has no volume to back up; host directories do not count")
 	}
 	if in.Replicas != nil {
 		a.Replicas = *in.Replicas

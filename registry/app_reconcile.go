@@ -78,7 +78,7 @@ func (g *appReconciler) due(v View, changes []*muster.Change, known bool) []must
 			for _, id := range owningServices(c.Entry) {
 				add(v.Service(id))
 			}
-		case c.Node != nil && c.Status != c.PreviousStatus:
+		case c.Node != nil && (c.Status != c.PreviousStatus || c.Node.Drain != nil):
 			for i := range v.InstancesOn(c.Node.UID) {
 				addInstance(i)
 			}
@@ -103,7 +103,7 @@ func (r *Registry) reconcileApp(ctx context.Context, id muster.AppID) (wait time
 		if trial.Empty() {
 			wait = min(recheckEvery, cmp.Or(o.due, recheckEvery))
 			ended := a.Status == muster.AppStopped || a.Status == muster.AppFailed
-			return wait, o.due == 0 && (a.Status == muster.AppRunning || ended)
+			return wait, o.due == 0 && !o.moves() && (a.Status == muster.AppRunning || ended)
 		}
 		if kind == rollout.Fail {
 			output = r.lastWords(ctx, o)
@@ -145,6 +145,10 @@ func (r *Registry) lastWords(ctx context.Context, o *observedApp) string {
 	if s == nil {
 		return ""
 	}
+	return r.lastWordsOf(ctx, s)
+}
+
+func (r *Registry) lastWordsOf(ctx context.Context, s *muster.Service) string {
 	var checks, log strings.Builder
 	for _, c := range r.outputs.failed(s.ID) {
 		fmt.Fprintf(&checks, "check %s: %s\n", c.Name, muster.Printable(hideValues(c.Output, s.Env), 300))

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
@@ -20,15 +22,16 @@ func (r *Registry) updateApp(v View, w *Writes, o *observedApp) {
 		return
 	}
 	a := o.app.Clone()
-	ready, updated := map[int]bool{}, 0
+	ready, fresh := map[int]bool{}, map[int]bool{}
 	for _, replica := range o.state.Have {
 		if replica.Ready {
 			ready[replica.Number] = true
 			if replica.Release == a.TargetRelease {
-				updated++
+				fresh[replica.Number] = true
 			}
 		}
 	}
+	updated := len(fresh)
 	a.ReadyReplicas, a.UpdatedReplicas, a.WaitingReplicas = len(ready), updated, len(o.refusals)
 	a.Status, a.StatusReason = o.status(v, updated)
 	if a.Status == muster.AppRunning {
@@ -39,7 +42,7 @@ func (r *Registry) updateApp(v View, w *Writes, o *observedApp) {
 		a.StatusReason = fmt.Sprintf("release %d has failed, and release %d runs", latest.Number, a.TargetRelease)
 	}
 	a.StatusReason = muster.Printable(a.StatusReason, muster.MaxReasonBytes)
-	if *a != *o.app {
+	if !reflect.DeepEqual(a, o.app) {
 		w.App(a, cmp.Or(a.StatusReason, "all of its replicas are ready"))
 	}
 }
@@ -63,12 +66,19 @@ func (o *observedApp) status(v View, updated int) (muster.AppStatus, string) {
 			a.TargetRelease, updated, a.Replicas)
 	case a.RollsOut() && a.Replicas == 0 && !moves:
 		return muster.AppRunning, fmt.Sprintf("release %d is rolled out when the app has replicas", a.TargetRelease)
-	case a.RollsOut(), moves:
+	case a.RollsOut(), moves, isRecovering(v, a):
 		return muster.AppDeploying, awaited
 	case updated < a.Replicas:
 		return muster.AppDegraded, awaited
+	case o.moves(): // a drain waits for room
+		return muster.AppRunning, awaited
 	}
 	return muster.AppRunning, ""
+}
+
+// moves reports whether a replica is to be replaced on another node.
+func (o *observedApp) moves() bool {
+	return slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return r.Move })
 }
 
 // inTransit reports whether a replica is starting or ending without a sign of trouble.
@@ -86,7 +96,7 @@ func (o *observedApp) pending() *muster.Service {
 	var other *muster.Service
 	for _, r := range o.state.Have {
 		switch {
-		case r.Ending || r.Ready:
+		case r.Ending || r.Ready || r.Move && r.Unreachable:
 		case r.Release == o.app.TargetRelease:
 			return o.services[r.ID]
 		case other == nil:
@@ -114,8 +124,12 @@ func (o *observedApp) awaited(v View) string {
 	case pending != nil:
 		return describe(pending, notReady(v, pending))
 	}
-	if k := slices.IndexFunc(o.state.Have, func(r rollout.Replica) bool { return r.Ending }); k >= 0 {
-		return describe(o.services[o.state.Have[k].ID], "its node has to confirm the removal")
+	for _, r := range o.state.Have {
+		if s := o.services[r.ID]; r.Ending && v.AnyInstance(s.InstanceID).Lease > 0 {
+			return describe(s, "its node is silent, so its lease has to expire")
+		} else if r.Ending {
+			return describe(s, "its node has to confirm the removal")
+		}
 	}
 	return ""
 }
@@ -128,6 +142,9 @@ func (o *observedApp) noRoom() string {
 		subject = fmt.Sprintf("%d replicas wait", len(numbers))
 	}
 	text := fmt.Sprintf("%s for room: %s", subject, muster.Printable(o.refusals[numbers[0]], muster.MaxReasonBytes-200))
+	if refusal := o.refusals[numbers[0]]; strings.HasPrefix(refusal, ofVolume) {
+		text = subject + ": " + refusal
+	}
 	if o.app.Rollout.Unavailable == 0 && o.stopFirstHelps {
 		text += stopFirstAdvice(o.app)
 	}
@@ -139,7 +156,7 @@ func notReady(v View, s *muster.Service) string {
 	i := v.AnyInstance(s.InstanceID)
 	switch h, n := health(v, s), v.NodeByUID(i.NodeUID); {
 	case n != nil && n.Status != muster.Healthy:
-		return "its node is " + string(n.Status)
+		return "its node is " + string(n.Status) + afterLoss(v, s)
 	case i.Status == muster.Provisioning, s.Status == muster.ServiceDeploying && s.StatusReason == "":
 		return "it is starting"
 	case i.Status != muster.Running:
@@ -155,6 +172,20 @@ func notReady(v View, s *muster.Service) string {
 		return "its entry cannot be published: " + err.Error()
 	}
 	return cmp.Or(unstable(v, s), "it is being published")
+}
+
+// afterLoss continues the reason of a replica on a silent node with what happens next.
+func afterLoss(v View, s *muster.Service) string {
+	a, release := v.App(s.Replica.AppID), v.Release(s.Replica.AppID, s.Replica.Release)
+	switch {
+	case s.Replica.Number == 0 || release.Spec.NodeID != nil:
+		return ""
+	case release.Tied():
+		return ", and has its data. Wait for the node, or run muster app recover " + muster.AppPath(a.Project, a.Name)
+	case v.Holds(muster.Brake):
+		return ", and no replica moves while the brake holds"
+	}
+	return "; it is replaced unless the node returns soon"
 }
 
 func firstEntry(v View, s *muster.Service) (*muster.Registration, error) {

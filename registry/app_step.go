@@ -12,6 +12,10 @@ import (
 // stepApp writes the next steps of an app and returns their kind. If there are none, it updates the app's status.
 // output is what a replica has printed that fails the release.
 func (r *Registry) stepApp(v View, w *Writes, o *observedApp, output string) rollout.Kind {
+	if len(o.expired) > 0 {
+		fence(w, o.expired)
+		return rollout.Fence
+	}
 	for {
 		steps := rollout.Next(o.state)
 		if len(steps) == 0 {
@@ -83,7 +87,7 @@ func (r *Registry) startReplicas(v View, w *Writes, o *observedApp, steps []roll
 // predecessor returns the replica that a new one with this number would replace, or nil.
 func (o *observedApp) predecessor(number int) *muster.Service {
 	for _, r := range o.state.Have {
-		if r.Number == number && number > 0 && !r.Ending {
+		if r.Number == number && number > 0 && !r.Ending && !r.Move {
 			return o.services[r.ID]
 		}
 	}
@@ -109,7 +113,7 @@ func (r *Registry) retireReplicas(v View, w *Writes, o *observedApp, steps []rol
 		if s.Replica.Number == 0 && succeeded(s) && !release.Prepared {
 			prepare(w, release)
 		}
-		r.removeService(v, w, s, retiredBecause(o, s))
+		r.removeService(v, w, s, retiredBecause(v, o, s))
 		some = true
 	}
 	return some
@@ -137,7 +141,10 @@ func admit(w *Writes, o *observedApp, steps []rollout.Step) {
 	}
 }
 
-func retiredBecause(o *observedApp, s *muster.Service) string {
+func retiredBecause(v View, o *observedApp, s *muster.Service) string {
+	i := v.AnyInstance(s.InstanceID)
+	n := v.NodeByUID(i.NodeUID)
+	_, ended := endOf(s, i)
 	switch a := o.app; {
 	case a.Desired == muster.WantTerminated:
 		return "its app is being removed"
@@ -147,8 +154,14 @@ func retiredBecause(o *observedApp, s *muster.Service) string {
 		return "its command is no longer needed"
 	case s.Replica.Number > a.Replicas:
 		return "its app was scaled down"
-	case s.Replica.Release == a.TargetRelease:
+	case n == nil || n.Status != muster.Healthy:
+		return "its node is lost, and its app replaces it"
+	case n.Drain != nil && !ended:
+		return "its node is drained, and its app replaces it"
+	case s.Replica.Release == a.TargetRelease && ended:
 		return "it has ended, and its app replaces it"
+	case s.Replica.Release == a.TargetRelease:
+		return "its app has another replica with its number"
 	}
 	return fmt.Sprintf("its app no longer runs release %d", s.Replica.Release)
 }

@@ -83,6 +83,7 @@ func (r *Registry) conditions(v View) []*muster.Condition {
 			out = append(out, &muster.Condition{Name: muster.BackupLate, Status: muster.Holds, Since: state.Stamp(since), Reason: reason})
 		}
 	}
+	out = append(out, volumeConditions(v, r.opts.Now())...)
 	if c := r.disk.condition(); c != nil {
 		out = append(out, c)
 	}

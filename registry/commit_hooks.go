@@ -53,6 +53,7 @@ func (h commitHooks) Committed(b *state.Batch) {
 	}
 	for _, uid := range b.ForgottenNodes() {
 		r.beats.forget(uid)
+		r.grants.forget(uid)
 	}
 	for _, id := range b.ForgottenKeys() {
 		r.used.forget(id)

@@ -22,6 +22,8 @@ type Deps struct {
 	Uploads      Uploads      // nil: the uploads that services name are not checked
 	ImageSource  ImageSource  // nil: no image is pulled
 	Logins       Logins       // required with ImageSource
+	// HasVolumeTarget reports that the server has a place for the backups of volumes.
+	HasVolumeTarget bool
 	// KeysChanged is called after changes that may have revoked or limited keys or tokens. It must not block. It may be
 	// nil.
 	KeysChanged func()

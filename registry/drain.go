@@ -9,9 +9,9 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// DrainNode cordons a node and waits until its instances end. At the deadline it stops the remaining ones. Each step is
-// a change of the node: draining, deadline passed, drained. Draining again moves the deadline. UncordonNode cancels the
-// drain, and does not start instances again.
+// DrainNode cordons a node and waits until its instances end. Apps move their replicas away. At the deadline it stops
+// the remaining instances. Each step is a change of the node: draining, deadline passed, drained. Draining again moves
+// the deadline. UncordonNode cancels the drain, and does not start instances again.
 func (r *Registry) DrainNode(ctx context.Context, in muster.DrainNodeInput) (*muster.Node, int64, error) {
 	if err := muster.CheckText("reason", in.Reason, muster.MaxReasonBytes); err != nil {
 		return nil, 0, err
@@ -55,7 +55,7 @@ func drainSteps(v View, now time.Time) (due []drainStep) {
 		}
 		d := drainStep{node: n}
 		for i := range v.InstancesOn(n.UID) {
-			if i.Reserved && i.Status != muster.Unknown {
+			if i.Reserved && i.Status != muster.Unknown && (!n.Drain.Removes || replicaIn(v, i) != nil) {
 				d.busy = append(d.busy, i)
 			}
 		}
@@ -72,6 +72,11 @@ func (r *Registry) drainStep(v View, w *Writes, d drainStep, now time.Time) {
 	after := d.node.Clone()
 	drain := *d.node.Drain
 	after.Drain = &drain
+	if len(d.busy) == 0 && drain.Removes {
+		after.Drain = nil
+		r.takeOut(v, w, after, muster.Removed, "removed after its replicas had moved")
+		return
+	}
 	if len(d.busy) == 0 {
 		at := state.Stamp(now)
 		drain.Done = &at

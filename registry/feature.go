@@ -15,6 +15,9 @@ func featuresOf(i *muster.Instance, services ...*muster.Service) (features []str
 	if len(i.AddedCapabilities) > 0 {
 		features = append(features, muster.FeatureOCIImages)
 	}
+	if i.Lease > 0 {
+		features = append(features, muster.FeatureLeases)
+	}
 	for _, s := range services {
 		if s == nil || s.Gone() {
 			continue

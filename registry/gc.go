@@ -105,6 +105,9 @@ func (r *Registry) hasOutlived(v View, i *muster.Instance, now time.Time) bool {
 	if i.Status != muster.Terminated || i.TerminatedAt == nil || now.Sub(*i.TerminatedAt) < r.opts.TerminatedTTL {
 		return false
 	}
+	if i.Lease > 0 { // its app waits for the end of the lease
+		return false
+	}
 	// Its services ended no later than it did, even if the clock was ahead when they were removed.
 	rests := func(s *muster.Service) bool { return r.ports().Rests(s, now) }
 	return now.Sub(*i.TerminatedAt) >= r.opts.AddressRest || !slices.ContainsFunc(v.ServicesOf(i.ID), rests)

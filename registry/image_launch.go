@@ -164,7 +164,7 @@ func imageVolume(v View, owner, path string) (string, error) {
 	for other := range v.Instances() {
 		uses := slices.ContainsFunc(other.Volumes, func(m muster.VolumeMount) bool { return m.Name == name })
 		switch {
-		case !uses || other.Status == muster.Terminated:
+		case !uses || other.Status == muster.Terminated || isAbandoned(v, other) || isSetAside(v, other.NodeUID, name):
 		case other.Status == muster.Terminating || endsWith(v, other.ID):
 			return "", muster.Errorf(muster.Conflict, "the volume %s still belongs to instance %s, which is being "+
 				"removed: try again when it is TERMINATED, to continue with its data", name, other.ID)

@@ -12,6 +12,7 @@ func (r *Registry) miss(v View, w *Writes, i *muster.Instance) {
 	switch i.Status {
 	case muster.Terminating:
 		r.terminated(next, "its node confirmed that it is gone")
+		next.Lease = 0
 	case muster.Unknown:
 		r.terminated(next, "its node no longer has it")
 	case muster.Stopping:

@@ -67,8 +67,14 @@ func (r *Registry) Assignments(ctx context.Context, uid muster.NodeUID, incarnat
 		return nil, muster.Errorf(muster.UnknownNode,
 			"node %s has not reported its instances since the server started: register the node again", n.ID)
 	}
+	r.grants.stamp(uid)
+	v = r.View()
+	if n, err = r.speaker(ctx, v, uid, incarnation); err != nil {
+		return nil, err
+	}
 	desired := v.Allocation(uid).DesiredRevision
 	a := &muster.Assignments{Epoch: v.Meta().Lineage.Label(desired), DesiredRevision: desired, Subnet: n.Subnet, Instances: []*muster.Assignment{}, RemoveVolumes: append([]string{}, n.RemovingVolumes...)}
+	a.VolumeTasks = r.volumeTasks(v, uid)
 	now := r.opts.Now()
 	for i := range v.InstancesOn(uid) {
 		// The services of an UNKNOWN instance continue until an operator adopts or terminates the instance.
@@ -85,13 +91,17 @@ func assignment(v View, i *muster.Instance, now time.Time) *muster.Assignment {
 	for _, s := range services {
 		longest = max(longest, s.DrainFor)
 	}
+	addr := i.Addr
+	if i.Isolated {
+		addr = ""
+	}
 	return &muster.Assignment{
 		ID: i.ID, Generation: i.Generation, Machine: i.Machine, Desired: i.Desired,
 		Ended: i.Desired == muster.WantRunning &&
 			(i.Status == muster.Stopped || i.Status == muster.Failed || i.Status == muster.Unknown),
 		Name: i.Name, BaseImage: i.BaseImage, ImageDigest: i.ImageDigest, Command: i.Command, Env: i.Env,
-		CPULimit: i.CPULimit, MemLimitMB: i.MemLimitMB, Addr: i.Addr, Volumes: i.Volumes, DiskLimitMB: i.DiskLimitMB,
-		Entrypoint: i.Entrypoint, Capabilities: i.AddedCapabilities,
+		CPULimit: i.CPULimit, MemLimitMB: i.MemLimitMB, Addr: addr, Volumes: i.Volumes, DiskLimitMB: i.DiskLimitMB,
+		Entrypoint: i.Entrypoint, Capabilities: i.AddedCapabilities, Lease: i.Lease,
 		Idle:  slices.ContainsFunc(services, func(s *muster.Service) bool { return s.OwnsInstance }),
 		Drain: left(i.DrainUntil, longest, now), Services: serviceAssignments(v, services, now),
 	}

@@ -28,6 +28,7 @@ const (
 	DefaultKeepAudit       = 90 * 24 * time.Hour
 	DefaultLogReaders      = 256
 	DefaultLogReadersNode  = 16
+	DefaultReplaceAfter    = 30 * time.Second
 	DefaultInstanceNetwork = "10.213.0.0/16"
 )
 
@@ -63,6 +64,8 @@ type Options struct {
 	Insecure string
 	// DefaultRegistry is the OCI registry of references that name none, such as docker.io. Empty: they are not pulled.
 	DefaultRegistry string
+	// ReplaceAfter is how long a node is UNHEALTHY before its replicas are started elsewhere; 0: DefaultReplaceAfter.
+	ReplaceAfter time.Duration
 }
 
 func (o Options) withDefaults() Options {
@@ -86,6 +89,7 @@ func (o Options) withDefaults() Options {
 	orDefault(&o.KeepAudit, DefaultKeepAudit)
 	orDefault(&o.LogReaders, DefaultLogReaders)
 	orDefault(&o.LogReadersPerNode, DefaultLogReadersNode)
+	orDefault(&o.ReplaceAfter, DefaultReplaceAfter)
 	if o.Now == nil {
 		o.Now = time.Now
 	}

@@ -44,12 +44,18 @@ func need(v View, i *muster.Instance, services ...*muster.Service) scheduler.Ask
 	features, portTaken := featuresOf(i, services...), v.PortTaken(services)
 	digest, architectures := pinned(v, i)
 	a.Refuse = func(n *muster.Node) string {
-		if reason := cmp.Or(lacking(n, features), unfitFor(n, architectures)); reason != "" || portTaken == nil {
+		reason := cmp.Or(lacking(n, features), unfitFor(n, architectures), renaming(v, n, a.Mounts.Volumes))
+		if reason != "" || portTaken == nil {
 			return reason
 		}
 		return portTaken(n)
 	}
 	a.Digest, a.Mounts.Homes = digest, homes(v, i)
+	for _, name := range a.Mounts.Volumes {
+		if restoreOf(v, name) != nil {
+			a.Mounts.Restoring = append(a.Mounts.Restoring, name)
+		}
+	}
 	return a
 }
 

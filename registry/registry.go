@@ -33,6 +33,8 @@ type Registry struct {
 	signIns       signIns
 	pulls         pulls
 	stopwatches   stopwatches
+	grants        grants
+	volumeKey     volumeKeyCache
 	tags          tags
 	sweeps        chan struct{} // wakes the sweeper
 	recheck       chan struct{} // wakes applyPublishPolicy
@@ -70,6 +72,7 @@ func Open(ctx context.Context, deps Deps, opts Options) (*Registry, error) {
 	r.pulls.queue, r.pulls.jobs = make(chan func(context.Context), maxPulls), map[string]*pull{}
 	r.tags.latest = map[string]*tagLookup{}
 	r.policy = newPublishPolicy()
+	r.grants.opened = time.Now()
 	r.pulse = liveness.NewPulse(r.opts.Liveness.Interval, r.opts.Now)
 	r.commits = state.NewCommitter(state.CommitterOptions{
 		Store: deps.Store, Hooks: commitHooks{r}, Logger: deps.Logger, Now: r.opts.Now,
@@ -81,6 +84,9 @@ func Open(ctx context.Context, deps Deps, opts Options) (*Registry, error) {
 	r.start = r.View().Meta().Lineage.Newest()
 	for n := range r.View().Nodes() {
 		r.beats.make(n.UID).owes = true
+	}
+	if err := r.loadBackupKey(ctx); err != nil {
+		return nil, fmt.Errorf("load the key of volume backups: %w", err)
 	}
 	r.loadSilence()
 	r.commits.Accept()
@@ -146,6 +152,7 @@ func (r *Registry) Run(ctx context.Context) error {
 	group.Go(func() error { return r.writeRefusals(gctx) })
 	group.Go(func() error { return r.applyPublishPolicy(gctx) })
 	group.Go(func() error { return r.reconcileApps(gctx) })
+	group.Go(func() error { return r.tendVolumes(gctx) })
 	group.Go(func() error { return r.watchDisk(gctx) })
 	group.Go(func() error { return r.runPulls(gctx) })
 	for range nudgers {

@@ -10,8 +10,8 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// replaceAfter is the time between the end of a replica and its replacement. It slows a replica that cannot start.
-const replaceAfter = 10 * time.Second
+// restartDelay is the time between the end of a replica and its replacement. It slows a replica that cannot start.
+const restartDelay = 10 * time.Second
 
 // observedApp is an app with its replicas at one moment.
 type observedApp struct {
@@ -21,6 +21,7 @@ type observedApp struct {
 	services       map[string]*muster.Service // by id
 	failures       map[string]string          // why a replica has failed, by id
 	refusals       map[int]string             // why a replica has no room, by number
+	expired        []*muster.Instance         // of removed replicas whose lease has expired
 	placer         *placer                    // nil until it is needed
 	stopFirstHelps bool                       // a replacement without room would fit after the end of its predecessor
 	due            time.Duration              // until the passing of time alone changes the state; 0: never
@@ -39,14 +40,25 @@ func (r *Registry) observeApp(v View, a *muster.App) *observedApp {
 		},
 	}
 	o.state.Prepared = o.target == nil || o.target.Prepared
+	for _, release := range []*muster.Release{o.target, v.Release(a.ID, a.CurrentRelease)} {
+		if release != nil && release.Exclusive {
+			o.state.Exclusive, o.state.Surge, o.state.Unavailable = true, 0, max(a.Rollout.Unavailable, 1)
+		}
+	}
 	r.stopwatches.read(a.ID, func(l *laps) {
-		o.state.Overdue = a.RollsOut() && !a.Paused && l.elapsed(string(a.ID), a.ProgressAt, a.Rollout.Deadline)
+		counts := a.RollsOut() && !a.Paused && !isRecovering(v, a)
+		o.state.Overdue = counts && l.elapsed(string(a.ID), a.ProgressAt, a.Rollout.Deadline)
 		for s := range v.ReplicasOf(a.ID) {
 			i := v.AnyInstance(s.InstanceID)
-			if i == nil || i.Status == muster.Terminated {
+			if i == nil || i.Status == muster.Terminated && i.Lease == 0 {
 				continue
 			}
 			replica := observeReplica(v, s, i, l)
+			if !replica.Ending {
+				r.observeNode(v, o, s, &replica, l)
+			} else if r.fenceable(s, i, l) {
+				o.expired = append(o.expired, i)
+			}
 			if why := failure(s, i); why != "" && !replica.Ending {
 				replica.Failed, o.failures[replica.ID] = true, why
 			}
@@ -61,17 +73,18 @@ func observeReplica(v View, s *muster.Service, i *muster.Instance, l *laps) roll
 	n := v.NodeByUID(i.NodeUID)
 	out := rollout.Replica{
 		ID: string(s.ID), Number: s.Replica.Number, Release: s.Replica.Release, Serving: s.Replica.Serving,
-		Ending:      s.Desired == muster.WantTerminated || s.Gone() || i.Desired == muster.WantTerminated,
-		Unreachable: n == nil || n.Status != muster.Healthy,
+		Ending: isEnding(s, i), Unreachable: n == nil || n.Status != muster.Healthy,
 	}
 	if out.Ending {
+		release := v.Release(s.Replica.AppID, out.Release)
+		out.Fenced = i.Lease == 0 && (s.Replica.Abandoned || release == nil || release.Leased())
 		return out
 	}
 	if out.Number == 0 {
 		out.Done, out.Abandoned = succeeded(s), v.Release(s.Replica.AppID, out.Release).Status == muster.ReleaseFailed
 	}
 	if since, ended := endOf(s, i); ended {
-		out.Dead = l.elapsed(string(i.ID), since, replaceAfter)
+		out.Dead = i.StatusReason == muster.LeaseExpired || l.elapsed(string(i.ID), since, restartDelay)
 	}
 	if out.Number == 0 || unhealthy(v, s) != "" || i.Desired != muster.WantRunning {
 		return out
@@ -82,6 +95,35 @@ func observeReplica(v View, s *muster.Service, i *muster.Instance, l *laps) roll
 	}
 	out.Ready = unstable(v, s) == "" && (v.HasEntries(s.ID) || len(s.RegisterWhenStable) == 0)
 	return out
+}
+
+// isEnding reports whether a replica is being removed, or is gone.
+func isEnding(s *muster.Service, i *muster.Instance) bool {
+	return s == nil || i == nil || s.Desired == muster.WantTerminated || s.Gone() ||
+		i.Desired == muster.WantTerminated || i.Status == muster.Terminated
+}
+
+// observeNode records what the state of its node means for a replica that is not being removed.
+func (r *Registry) observeNode(v View, o *observedApp, s *muster.Service, out *rollout.Replica, l *laps) {
+	i, release := v.AnyInstance(s.InstanceID), v.Release(s.Replica.AppID, s.Replica.Release)
+	n := v.NodeByUID(i.NodeUID)
+	switch {
+	case n == nil || n.Status == muster.Removed:
+		out.Dead = true
+	case out.Number == 0:
+		out.Dead = out.Dead || n.Status == muster.Pruned
+	case release.Tied():
+	case n.Status == muster.Healthy:
+		out.Move = n.Drain != nil
+	case v.Holds(muster.Brake) || v.Holds(muster.ExpiryPostponed): // the time counts again afterwards
+	default:
+		lost := n.Status == muster.Pruned || l.elapsed(string(n.UID), n.StatusSince, r.opts.ReplaceAfter)
+		if o.state.Exclusive {
+			out.Dead = out.Dead || lost && i.Lease > 0 && r.grants.expired(i)
+		} else {
+			out.Move = lost || !out.Serving
+		}
+	}
 }
 
 func succeeded(s *muster.Service) bool {
@@ -104,8 +146,6 @@ func healthySince(s *muster.Service) time.Time {
 func endOf(s *muster.Service, i *muster.Instance) (since time.Time, ended bool) {
 	endless := s.Restart.When == muster.RestartAlways && s.Restart.Attempts < 0
 	switch {
-	case i.Status == muster.Lost:
-		return time.Time{}, true
 	case i.Status == muster.Failed, i.Status == muster.Stopped:
 		return *cmp.Or(i.EndedAt, &s.CreatedAt), true
 	case s.Status == muster.ServiceFailed && endless,
@@ -120,7 +160,7 @@ func failure(s *muster.Service, i *muster.Instance) string {
 	ended := s.Status == muster.ServiceFailed || s.Status == muster.ServiceStopped ||
 		s.Status == muster.ServiceRestarting
 	switch {
-	case s.Desired != muster.WantRunning || i.Desired != muster.WantRunning:
+	case s.Desired != muster.WantRunning || i.Desired != muster.WantRunning || i.StatusReason == muster.LeaseExpired:
 		return ""
 	case i.Status == muster.Failed:
 		return "its instance has failed: " + i.StatusReason

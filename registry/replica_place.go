@@ -14,27 +14,35 @@ import (
 // namedRefusals limits the number of nodes whose reasons the status of an app names.
 const namedRefusals = 5
 
-// placer starts the replicas of an app within one commit. A replica returns to the node of its predecessor if it can.
-// Otherwise it goes to a node with the fewest replicas of the app.
+// placer starts the replicas of an app within one commit. A replica goes to a node with the fewest replicas of the app,
+// and among those to the node of its predecessor.
 type placer struct {
-	r    *Registry
-	app  *muster.App
-	home map[int]muster.NodeUID // of the last replica with each number
-	on   map[muster.NodeUID]int // how many of these homes each node has
+	r       *Registry
+	app     *muster.App
+	home    map[int]muster.NodeUID   // of the last replica with each number
+	on      map[muster.NodeUID]int   // how many of these homes each node has
+	numbers map[muster.NodeUID][]int // of all replicas on each node, including those that are being replaced
 	// refused has the reasons why replicas did not fit, by the node to which they were bound.
 	refused map[muster.NodeUID]string
 }
 
 func (r *Registry) newPlacer(v View, a *muster.App) *placer {
-	p := &placer{r, a, map[int]muster.NodeUID{}, map[muster.NodeUID]int{}, map[muster.NodeUID]string{}}
+	p := &placer{
+		r: r, app: a, home: map[int]muster.NodeUID{}, on: map[muster.NodeUID]int{},
+		numbers: map[muster.NodeUID][]int{}, refused: map[muster.NodeUID]string{},
+	}
 	serves := map[int]bool{}
 	for s := range v.ReplicasOf(a.ID) {
 		number, live := s.Replica.Number, s.Desired == muster.WantRunning && !s.Gone()
+		uid := state.NodeOf(v.AnyInstance(s.InstanceID))
+		if number > 0 && !s.Gone() {
+			p.numbers[uid] = append(p.numbers[uid], number)
+		}
 		if number == 0 || number > a.Replicas || serves[number] && !live {
 			continue
 		}
 		serves[number] = live
-		p.home[number] = state.NodeOf(v.AnyInstance(s.InstanceID))
+		p.home[number] = uid
 	}
 	for _, uid := range p.home {
 		p.on[uid]++
@@ -45,16 +53,19 @@ func (r *Registry) newPlacer(v View, a *muster.App) *placer {
 // start creates a replica and returns its node. If it does not fit, start writes nothing and returns the reason.
 func (p *placer) start(v View, w *Writes, release *muster.Release, number int) (*muster.Node, string) {
 	s, i, err := p.r.newReplica(v, release, number)
-	for _, path := range release.OwnVolumes() {
-		if err == nil && number > 0 {
-			_, err = imageVolume(v, volumeOwner(p.app, number), path)
-		}
-	}
 	if err != nil {
 		return nil, err.Error()
 	}
-	need := p.need(v, s, i)
-	cacheable := number > 0 && len(release.OwnVolumes()) == 0
+	if reason := awaitedVolume(v, p.app, i); reason != "" {
+		return nil, reason
+	}
+	for _, path := range release.OwnVolumes() {
+		if _, err := imageVolume(v, volumeOwner(p.app, number), path); err != nil && number > 0 {
+			return nil, err.Error()
+		}
+	}
+	need := p.need(v, release, s, i)
+	cacheable := number > 0 && len(release.OwnVolumes()) == 0 && !(release.OnePerNode && p.home[number] != "")
 	if reason, known := p.refused[need.Pinned]; known && cacheable && p.app.Rollout.Unavailable == 0 {
 		return nil, reason
 	}
@@ -72,19 +83,38 @@ func (p *placer) start(v View, w *Writes, release *muster.Release, number int) (
 	w.Assign(i, "launched for the app "+p.app.Name)
 	w.AssignService(s, fmt.Sprintf("deployed for release %d of %s", release.Number, p.app.Name))
 	if number > 0 {
-		p.on[p.home[number]]--
-		p.home[number] = verdict.Node.UID
-		p.on[verdict.Node.UID]++
+		p.note(number, verdict.Node.UID)
 	}
 	return verdict.Node, ""
 }
 
+// note records that a replica was placed on a node.
+func (p *placer) note(number int, uid muster.NodeUID) {
+	p.on[p.home[number]]--
+	p.home[number], p.numbers[uid] = uid, append(p.numbers[uid], number)
+	p.on[uid]++
+}
+
 // need returns what a new replica requires of its node.
-func (p *placer) need(v View, s *muster.Service, i *muster.Instance) scheduler.Ask {
+func (p *placer) need(v View, release *muster.Release, s *muster.Service, i *muster.Instance) scheduler.Ask {
 	ask := need(v, i, s)
 	home := v.NodeByUID(p.home[s.Replica.Number])
 	if s.SharedPort() != "" && i.PinnedNode == "" && keepsPort(v, home, i, s) {
 		ask.Pinned = home.UID
+	}
+	if number, refuse := s.Replica.Number, ask.Refuse; number > 0 && release.OnePerNode {
+		other := func(n *muster.Node) int {
+			return slices.IndexFunc(p.numbers[n.UID], func(k int) bool { return k != number })
+		}
+		if i.PinnedNode == "" && ask.Pinned != "" && other(home) >= 0 {
+			ask.Pinned = ""
+		}
+		ask.Refuse = func(n *muster.Node) string {
+			if k := other(n); k >= 0 {
+				return "it has " + muster.ReplicaName(p.app.Name, p.numbers[n.UID][k]) + ", and the app allows one per node"
+			}
+			return refuse(n)
+		}
 	}
 	return ask
 }
@@ -95,7 +125,7 @@ func (p *placer) refuseInstead(v View, release *muster.Release, old *muster.Serv
 	if err != nil {
 		return err.Error()
 	}
-	need, ended := p.need(v, s, i), v.AnyInstance(old.InstanceID)
+	need, ended := p.need(v, release, s, i), v.AnyInstance(old.InstanceID)
 	afterwards := func(yield func(scheduler.Candidate) bool) {
 		for c := range candidates(v) {
 			if c.Node.UID == ended.NodeUID && ended.Reserved {
@@ -123,7 +153,7 @@ func keepsPort(v View, home *muster.Node, i *muster.Instance, s *muster.Service)
 	return holder != nil && state.SharePort(holder, s)
 }
 
-// choose asks the scheduler for the home of the replica, then for nodes with more and more replicas of the app.
+// choose asks the scheduler for nodes with more and more replicas of the app, each time for the replica's home first.
 func (p *placer) choose(v View, need scheduler.Ask, s *muster.Service) scheduler.Verdict {
 	home, refuse := p.home[s.Replica.Number], need.Refuse
 	others := func(n *muster.Node) int {
@@ -141,15 +171,15 @@ func (p *placer) choose(v View, need scheduler.Ask, s *muster.Service) scheduler
 	if need.Pinned != "" {
 		return p.r.choose(v, need)
 	}
-	if at := need; home != "" {
-		at.Pinned = home
-		if n := scheduler.Choose(at, emptiest(v, home), p.r.opts.Scheduler); n != nil {
-			return scheduler.Verdict{Node: n}
-		}
-	}
-	levels := append(slices.Collect(maps.Values(p.on)), 0)
+	levels := append(slices.Collect(maps.Values(p.on)), 0, max(p.on[home]-1, 0))
 	slices.Sort(levels)
 	for _, most := range slices.Compact(levels) {
+		if at := need; home != "" && p.on[home]-1 == most {
+			at.Pinned = home
+			if n := scheduler.Choose(at, emptiest(v, home), p.r.opts.Scheduler); n != nil {
+				return scheduler.Verdict{Node: n}
+			}
+		}
 		sparse := state.Where(emptiest(v, ""), func(c scheduler.Candidate) bool { return others(c.Node) <= most })
 		if n := scheduler.Choose(need, sparse, p.r.opts.Scheduler); n != nil {
 			return scheduler.Verdict{Node: n}
@@ -167,7 +197,9 @@ func (r *Registry) newReplica(
 	s, i := r.deployed(v, &in), r.newInstance(v, &launch)
 	s.OwnsInstance, s.FixedPort = true, s.Publish != nil && s.Publish.Port != 0
 	s.Replica = &muster.Replica{AppID: release.AppID, Release: release.Number, Number: number}
-	i.ImageDigest = release.ImageDigest
+	if i.ImageDigest = release.ImageDigest; release.Leased() && number > 0 {
+		i.Lease = r.leaseTerm()
+	}
 	if launch.NodeID != nil {
 		n := v.LiveNode(*launch.NodeID)
 		if n == nil {
@@ -175,9 +207,9 @@ func (r *Registry) newReplica(
 		}
 		i.PinnedNode = n.UID
 	}
-	if release.KeepsData() && v.Holds(muster.Restored) {
+	if (release.KeepsData() || release.Exclusive) && v.Holds(muster.Restored) {
 		return nil, nil, muster.Errorf(muster.Conflict, "the server was restored from a backup, and an UNKNOWN "+
-			"instance may use the app's volumes: see muster cluster health")
+			"instance may be a replica of the app: see muster cluster health")
 	}
 	if release.OCI == nil {
 		return s, i, nil
@@ -186,11 +218,16 @@ func (r *Registry) newReplica(
 	if number == 0 {
 		return s, i, nil
 	}
-	owner := volumeOwner(v.App(release.AppID), number)
-	for _, path := range release.OwnVolumes() {
-		i.Volumes = append(i.Volumes, muster.VolumeMount{Name: muster.ImageVolume(owner, path), Path: path})
-	}
+	i.Volumes = append(i.Volumes, ownVolumes(v.App(release.AppID), release, number)...)
 	return s, i, muster.CheckVolumeMounts("volumes", i.Volumes)
+}
+
+// ownVolumes returns the mounts of a replica's separate volumes.
+func ownVolumes(a *muster.App, release *muster.Release, number int) (mounts []muster.VolumeMount) {
+	for _, path := range release.OwnVolumes() {
+		mounts = append(mounts, muster.VolumeMount{Name: muster.ImageVolume(volumeOwner(a, number), path), Path: path})
+	}
+	return mounts
 }
 
 // volumeOwner returns the beginning of the names of a replica's separate volumes.

@@ -34,6 +34,7 @@ func (r *Registry) ReportInstances(ctx context.Context, in muster.ReportInstance
 		n = reportedNode(w, n, &in)
 		w.Reported(state.ReportMark{UID: n.UID, Incarnation: in.Incarnation, Sequence: in.Sequence})
 		remove = r.applyReport(v, w, n, &in)
+		r.applyTaskResults(w, n, in.VolumeTasks)
 		return nil
 	})
 	if err != nil {

@@ -19,6 +19,7 @@ func serviceAssignments(v View, services []*muster.Service, now time.Time) []*mu
 		if s.Gone() {
 			continue
 		}
+		standby := s.Replica != nil && !s.Replica.Serving || v.AnyInstance(s.InstanceID).Isolated
 		out = append(out, &muster.ServiceAssignment{
 			ID: s.ProcessID(), Generation: s.Generation, Name: s.Name, Desired: s.Desired, Announced: onlyWatched(s),
 			Drain: left(s.DrainUntil, s.DrainFor, now),
@@ -27,7 +28,7 @@ func serviceAssignments(v View, services []*muster.Service, now time.Time) []*mu
 			DeployURL: s.DeployURL, SHA256: s.SHA256, Command: s.Command, Env: s.Env, User: s.User, Dir: s.Dir,
 			Port: s.Port, Publish: s.Publish, Checks: s.Checks, Restart: s.Restart, StopSignal: s.StopSignal,
 			Record: recordOf(v, s), MissingEnv: missingEnv(s),
-			SharedPort: s.SharedPort(), Standby: s.Replica != nil && !s.Replica.Serving,
+			SharedPort: s.SharedPort(), Standby: standby,
 		})
 	}
 	return out

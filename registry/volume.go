@@ -104,9 +104,13 @@ func (r *Registry) RemoveVolume(ctx context.Context, in muster.RemoveVolumeInput
 				"volume %s is used by %s: terminate these instances first; stopping them is not enough",
 				in.Name, listed(users))
 		}
+		if j := jobUsing(v, n.UID, in.Name); j != nil {
+			return muster.Errorf(muster.Conflict, "volume %s is used by %s: see muster volume jobs", in.Name, j.ID)
+		}
 		after := n.Clone()
 		after.RemovingVolumes = sorted(append(after.RemovingVolumes, in.Name))
 		w.AssignNode(after, "removal of its volume "+in.Name+" was requested")
+		forgetVolume(v, w, n, in.Name)
 		return nil
 	})
 	if err != nil {
@@ -142,7 +146,7 @@ func nodeOfVolume(v View, in *muster.RemoveVolumeInput) (*muster.Node, error) {
 	}
 	switch len(found) {
 	case 0:
-		return nil, muster.Errorf(muster.NotFound, "there is no volume %q: see the list of volumes", in.Name)
+		return nil, noVolume(in.Name)
 	case 1:
 		return found[0], nil
 	}
@@ -163,7 +167,9 @@ func homes(v View, i *muster.Instance) map[string][]*muster.Node {
 			continue
 		}
 		for n := range storing(v) {
-			if n.HasVolume(m.Name) || count(state.Where(volumeUsers(v, n.UID, m.Name), func(user *muster.Instance) bool { return user.ID != i.ID })) > 0 {
+			others := func(user *muster.Instance) bool { return user.ID != i.ID && !isAbandoned(v, user) }
+			has := n.HasVolume(m.Name) || count(state.Where(volumeUsers(v, n.UID, m.Name), others)) > 0
+			if has && !isSetAside(v, n.UID, m.Name) {
 				if !seen.SeesNode(n) {
 					n = &muster.Node{UID: n.UID, ID: unseenHome, Status: n.Status}
 				}
@@ -172,6 +178,12 @@ func homes(v View, i *muster.Instance) map[string][]*muster.Node {
 		}
 	}
 	return homes
+}
+
+// isAbandoned reports whether an instance is a replica that a recovery has given up.
+func isAbandoned(v View, i *muster.Instance) bool {
+	s := replicaIn(v, i)
+	return s != nil && s.Replica.Abandoned
 }
 
 // mountsOf returns the volumes, host directories and disk limit that an instance requires of its node.

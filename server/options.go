@@ -42,6 +42,7 @@ type Options struct {
 
 	HeartbeatInterval time.Duration // interval of heartbeats; default: 10 s
 	UnhealthyAfter    time.Duration // time without heartbeats after which a node is UNHEALTHY; default: 30 s
+	ReplaceAfter      time.Duration // time that a node is UNHEALTHY before its replicas start elsewhere; default: 30 s
 	PruneAfter        time.Duration // time without heartbeats after which a node is pruned; default: 5 min
 	BrakeMax          time.Duration // longest time that the brake holds; default: 30 min
 	SweepInterval     time.Duration // interval of the check for silent nodes; default: 1 s
@@ -73,6 +74,8 @@ type Options struct {
 
 	Feed   FeedOptions   // discovery feed
 	Backup BackupOptions // scheduled backups
+	// VolumeBackupTo is the place for the backups of volumes, in the form of BackupOptions.To; default: none.
+	VolumeBackupTo string
 
 	Limits        transport.Limits // limits of GraphQL; see transport.Limits
 	OperationTime time.Duration    // timeout of a GraphQL operation; default: 30 s
@@ -103,6 +106,7 @@ func (o Options) registry() registry.Options {
 			Interval: o.HeartbeatInterval, UnhealthyAfter: o.UnhealthyAfter,
 			PruneAfter: o.PruneAfter, BrakeMax: o.BrakeMax,
 		},
+		ReplaceAfter:    o.ReplaceAfter,
 		Scheduler:       scheduler.Options{CPUOvercommit: o.CPUOvercommit},
 		InstanceNetwork: o.InstanceNetwork,
 		AddressRest:     o.AddressRest,
@@ -136,6 +140,7 @@ func (o Options) withDefaults() Options {
 	orNumber(&o.MaxConnections, 8192)
 	orNumber(&o.HeartbeatInterval, liveness.DefaultInterval)
 	orNumber(&o.UnhealthyAfter, liveness.DefaultUnhealthyAfter)
+	orNumber(&o.ReplaceAfter, registry.DefaultReplaceAfter)
 	orNumber(&o.PruneAfter, liveness.DefaultPruneAfter)
 	orNumber(&o.BrakeMax, liveness.DefaultBrakeMax)
 	orNumber(&o.SweepInterval, registry.DefaultSweepInterval)
@@ -226,6 +231,7 @@ func (o Options) numbers() []number {
 		{"retain-audit", o.RetainAudit.Seconds()},
 		{"heartbeat-interval", o.HeartbeatInterval.Seconds()},
 		{"unhealthy-after", o.UnhealthyAfter.Seconds()},
+		{"replace-after", o.ReplaceAfter.Seconds()},
 		{"prune-after", o.PruneAfter.Seconds()},
 		{"brake-max", o.BrakeMax.Seconds()},
 		{"sweep-interval", o.SweepInterval.Seconds()},

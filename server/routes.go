@@ -26,6 +26,7 @@ func (s *Server) routes() []route {
 		{"GET /images/blobs/{digest}", muster.ForNode, s.getImage()},
 		{"PUT /uploads/{name}", muster.ForOperator, s.putUpload()},
 		{"GET /uploads/{sha256}", muster.ForNode, s.getUpload()},
+		{"/volume-backups/{job}/{name}/{path...}", muster.ForNode, s.volumeBackups()},
 		{"GET /backup", muster.ForAdmin, s.getBackup()},
 		{"GET /exec/{instance}", muster.ForOperator, s.exec()},
 		{"GET /exec/sessions/{session}", muster.ForNode, s.execAgent()},

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/upload"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/images"
@@ -35,24 +36,25 @@ const (
 
 // Server is the control plane of a cluster.
 type Server struct {
-	options   Options
-	log       *slog.Logger
-	listener  *cappedListener
-	store     *store.Store
-	hub       *watch.Hub
-	registry  *registry.Registry
-	images    *images.Store
-	uploads   *upload.Store
-	transport *transport.Handler
-	agents    *agents
-	auth      *authenticator
-	execs     execs
-	discovery *discovery
-	backups   *backups
-	authority *authority        // nil: no TLS
-	given     *givenCertificate // the operator's own certificate; nil: none
-	http      *http.Server
-	idle      idleConns
+	options      Options
+	log          *slog.Logger
+	listener     *cappedListener
+	store        *store.Store
+	hub          *watch.Hub
+	registry     *registry.Registry
+	images       *images.Store
+	uploads      *upload.Store
+	transport    *transport.Handler
+	agents       *agents
+	auth         *authenticator
+	execs        execs
+	discovery    *discovery
+	backups      *backups
+	repositories backup.Repositories // of volumes; nil: none
+	authority    *authority          // nil: no TLS
+	given        *givenCertificate   // the operator's own certificate; nil: none
+	http         *http.Server
+	idle         idleConns
 
 	stopping atomic.Bool
 	closing  func() error
@@ -99,7 +101,7 @@ func (s *Server) assemble(ctx context.Context) (err error) {
 	if s.store, err = store.Open(ctx, store.Options{Dir: o.DataDir, Logger: s.log, Remains: remains()}); err != nil {
 		return err
 	}
-	if err := errors.Join(s.removeBackupTemp(), s.openImages(), s.openUploads()); err != nil {
+	if err := errors.Join(s.removeBackupTemp(), s.openImages(), s.openUploads(), s.openRepositories()); err != nil {
 		return err
 	}
 	s.hub = watch.New(s.store, watch.Options{})
@@ -114,7 +116,7 @@ func (s *Server) assemble(ctx context.Context) (err error) {
 	if err := s.backups.open(ctx); err != nil {
 		return err
 	}
-	deps.Backups, deps.Uploads = s.backups, s.uploads
+	deps.Backups, deps.Uploads, deps.HasVolumeTarget = s.backups, s.uploads, s.repositories != nil
 	deps.ImageSource, deps.Logins = imageSource{s.images, s.log}, s.store
 	s.discovery = &discovery{}
 	deps.Feed = s.discovery

@@ -56,6 +56,8 @@ type Spec struct {
 	Idle bool `json:"idle,omitempty"`
 	// Capabilities lists the capabilities to add.
 	Capabilities []string `json:"capabilities,omitempty"`
+	// Lease is the length of its lease; 0: it has none. Only drivers with the ability Leases support it.
+	Lease time.Duration `json:"lease,omitempty"`
 }
 
 // Status describes a machine and its state.

@@ -1,6 +1,9 @@
 package driver
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Volumes is the optional ability to provide volumes, which are named directories that outlive machines, and to mount
 // directories of the host. Launch creates a volume that does not exist. If a host path is not allowed or does not
@@ -14,4 +17,15 @@ type Volumes interface {
 	// HostPaths returns the directories and files of the host that machines may mount, sorted. Everything below them is
 	// allowed too.
 	HostPaths() []string
+}
+
+// VolumeFiles is the optional ability that backups of volumes need, in addition to Volumes.
+type VolumeFiles interface {
+	// VolumesDir returns the directory that has a directory for each volume. It creates it if necessary.
+	VolumesDir() (string, error)
+	// RenameVolume renames a volume durably. ErrInUse: a machine mounts it; ErrExists: the new name is taken.
+	RenameVolume(ctx context.Context, from, to string) error
+	// Pause stops all processes of a running machine until resume is called, and at most for limit, also if the agent
+	// ends. resume returns an error if they have continued earlier.
+	Pause(ctx context.Context, machine string, limit time.Duration) (resume func() error, err error)
 }

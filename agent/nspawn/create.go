@@ -146,7 +146,7 @@ func (d *Driver) forget(m machine, r record, lock *os.File) error {
 		return errors.Join(m.orRemoved(err), lock.Close())
 	}
 	m.at(failpoint.RemoveDeleted)
-	err = errors.Join(m.forgetUnsaved(), os.Remove(m.lockPath()))
+	err = errors.Join(m.forgetUnsaved(), m.dropDeadline(leaseEnd), m.dropDeadline(pauseEnd), os.Remove(m.lockPath()))
 	m.at(failpoint.RemoveUnlocked)
 	return errors.Join(err, lock.Close())
 }

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/internal/thread"
 )
@@ -245,7 +246,11 @@ func (s *supervisor) await(conn *net.UnixConn, wait func()) error {
 			sayFarewell(conn)
 		})
 	}
+	stopKeeping := s.keepDeadlines()
 	err := s.loop(signals, notices)
+	if stopKeeping() {
+		s.result.reason = muster.LeaseExpired
+	}
 	if err != nil {
 		err = errors.Join(err, s.record.Group.Kill())
 	}

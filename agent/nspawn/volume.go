@@ -16,6 +16,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/replace"
 )
 
 // bind is a directory or file of the host that is mounted into a machine.
@@ -58,14 +59,33 @@ func (d *Driver) RemoveVolume(ctx context.Context, name string) error {
 	if err := deleteTree(ctx, trash); err != nil { // left by an interrupted call
 		return err
 	}
-	if err := d.discardVolume(name, trash); err != nil {
+	if err := d.moveVolume(name, trash); err != nil {
 		return err
 	}
 	return deleteTree(ctx, trash) // without d.mu, because a large volume takes long
 }
 
-// discardVolume renames a volume, unless a machine mounts it, so that it can be deleted.
-func (d *Driver) discardVolume(name, trash string) error {
+// VolumesDir implements driver.VolumeFiles.
+func (d *Driver) VolumesDir() (string, error) {
+	return d.volumesDir(), os.MkdirAll(d.volumesDir(), 0o700)
+}
+
+// RenameVolume implements driver.VolumeFiles.
+func (d *Driver) RenameVolume(_ context.Context, from, to string) error {
+	if err := errors.Join(muster.CheckName("from", from), muster.CheckName("to", to)); err != nil {
+		return err
+	}
+	if exists(filepath.Join(d.volumesDir(), to)) {
+		return fmt.Errorf("%w: volume %s", driver.ErrExists, to)
+	}
+	if err := d.moveVolume(from, filepath.Join(d.volumesDir(), to)); err != nil {
+		return err
+	}
+	return replace.SyncDir(d.volumesDir())
+}
+
+// moveVolume moves a volume, if it exists, unless a machine mounts it.
+func (d *Driver) moveVolume(name, to string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	path := filepath.Join(d.volumesDir(), name)
@@ -81,7 +101,7 @@ func (d *Driver) discardVolume(name, trash string) error {
 			return fmt.Errorf("%w: %s", driver.ErrInUse, m.Spec.Machine)
 		}
 	}
-	return os.Rename(path, trash)
+	return os.Rename(path, to)
 }
 
 // deleteTree deletes a directory if it exists. It stops when ctx ends.

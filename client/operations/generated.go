@@ -279,6 +279,125 @@ func (v *App) GetCreatedAt() time.Time { return v.CreatedAt }
 // GetRevision returns App.Revision, and is useful for accessing the field via an interface.
 func (v *App) GetRevision() int64 { return v.Revision }
 
+// AppBackups includes the requested fields of the GraphQL type App.
+// The GraphQL type's documentation follows.
+//
+// A number of equal replicas. Each is a service in an instance of its own.
+type AppBackups struct {
+	// How its volumes are backed up.
+	BackupPolicy muster.BackupPolicy `json:"-"`
+	// The records of its volumes in their present state.
+	VolumeRecords []muster.VolumeRecord `json:"-"`
+}
+
+// GetBackupPolicy returns AppBackups.BackupPolicy, and is useful for accessing the field via an interface.
+func (v *AppBackups) GetBackupPolicy() muster.BackupPolicy { return v.BackupPolicy }
+
+// GetVolumeRecords returns AppBackups.VolumeRecords, and is useful for accessing the field via an interface.
+func (v *AppBackups) GetVolumeRecords() []muster.VolumeRecord { return v.VolumeRecords }
+
+func (v *AppBackups) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*AppBackups
+		BackupPolicy  json.RawMessage   `json:"backupPolicy"`
+		VolumeRecords []json.RawMessage `json:"volumeRecords"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.AppBackups = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.BackupPolicy
+		src := firstPass.BackupPolicy
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalBackupPolicy(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal AppBackups.BackupPolicy: %w", err)
+			}
+		}
+	}
+
+	{
+		dst := &v.VolumeRecords
+		src := firstPass.VolumeRecords
+		*dst = make(
+			[]muster.VolumeRecord,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			if len(src) != 0 && string(src) != "null" {
+				err = UnmarshalVolumeRecord(
+					src, dst)
+				if err != nil {
+					return fmt.Errorf(
+						"unable to unmarshal AppBackups.VolumeRecords: %w", err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalAppBackups struct {
+	BackupPolicy json.RawMessage `json:"backupPolicy"`
+
+	VolumeRecords []json.RawMessage `json:"volumeRecords"`
+}
+
+func (v *AppBackups) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *AppBackups) __premarshalJSON() (*__premarshalAppBackups, error) {
+	var retval __premarshalAppBackups
+
+	{
+
+		dst := &retval.BackupPolicy
+		src := v.BackupPolicy
+		var err error
+		*dst, err = MarshalBackupPolicy(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal AppBackups.BackupPolicy: %w", err)
+		}
+	}
+	{
+
+		dst := &retval.VolumeRecords
+		src := v.VolumeRecords
+		*dst = make(
+			[]json.RawMessage,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			var err error
+			*dst, err = MarshalVolumeRecord(
+				&src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal AppBackups.VolumeRecords: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
 // AppByIDResponse is returned by AppByID on success.
 type AppByIDResponse struct {
 	// Returns an app, or null. A key that is limited to some nodes sees no apps.
@@ -416,6 +535,94 @@ func (v *AuditEntry) GetReason() string { return v.Reason }
 // GetCount returns AuditEntry.Count, and is useful for accessing the field via an interface.
 func (v *AuditEntry) GetCount() int { return v.Count }
 
+// BackUpVolumeBackUpVolumeBackUpVolumePayload includes the requested fields of the GraphQL type BackUpVolumePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `backUpVolume`.
+type BackUpVolumeBackUpVolumeBackUpVolumePayload struct {
+	// The job.
+	Job *muster.VolumeJob `json:"-"`
+}
+
+// GetJob returns BackUpVolumeBackUpVolumeBackUpVolumePayload.Job, and is useful for accessing the field via an interface.
+func (v *BackUpVolumeBackUpVolumeBackUpVolumePayload) GetJob() *muster.VolumeJob { return v.Job }
+
+func (v *BackUpVolumeBackUpVolumeBackUpVolumePayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*BackUpVolumeBackUpVolumeBackUpVolumePayload
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.BackUpVolumeBackUpVolumeBackUpVolumePayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(muster.VolumeJob)
+			err = UnmarshalVolumeJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal BackUpVolumeBackUpVolumeBackUpVolumePayload.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalBackUpVolumeBackUpVolumeBackUpVolumePayload struct {
+	Job json.RawMessage `json:"job"`
+}
+
+func (v *BackUpVolumeBackUpVolumeBackUpVolumePayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *BackUpVolumeBackUpVolumeBackUpVolumePayload) __premarshalJSON() (*__premarshalBackUpVolumeBackUpVolumeBackUpVolumePayload, error) {
+	var retval __premarshalBackUpVolumeBackUpVolumeBackUpVolumePayload
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeJob(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal BackUpVolumeBackUpVolumeBackUpVolumePayload.Job: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// BackUpVolumeResponse is returned by BackUpVolume on success.
+type BackUpVolumeResponse struct {
+	// Starts a backup of a volume. For a volume of an app, it backs up all volumes of the replica, with the app's policy.
+	BackUpVolume *BackUpVolumeBackUpVolumeBackUpVolumePayload `json:"backUpVolume"`
+}
+
+// GetBackUpVolume returns BackUpVolumeResponse.BackUpVolume, and is useful for accessing the field via an interface.
+func (v *BackUpVolumeResponse) GetBackUpVolume() *BackUpVolumeBackUpVolumeBackUpVolumePayload {
+	return v.BackUpVolume
+}
+
 // Brake includes the GraphQL fields of Brake requested by the fragment Brake.
 // The GraphQL type's documentation follows.
 //
@@ -443,6 +650,96 @@ func (v *Brake) GetSince() *time.Time { return v.Since }
 
 // GetReleasesAt returns Brake.ReleasesAt, and is useful for accessing the field via an interface.
 func (v *Brake) GetReleasesAt() *time.Time { return v.ReleasesAt }
+
+// CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload includes the requested fields of the GraphQL type CancelVolumeJobPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `cancelVolumeJob`.
+type CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload struct {
+	// The job.
+	Job *muster.VolumeJob `json:"-"`
+}
+
+// GetJob returns CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload.Job, and is useful for accessing the field via an interface.
+func (v *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload) GetJob() *muster.VolumeJob {
+	return v.Job
+}
+
+func (v *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(muster.VolumeJob)
+			err = UnmarshalVolumeJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalCancelVolumeJobCancelVolumeJobCancelVolumeJobPayload struct {
+	Job json.RawMessage `json:"job"`
+}
+
+func (v *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload) __premarshalJSON() (*__premarshalCancelVolumeJobCancelVolumeJobCancelVolumeJobPayload, error) {
+	var retval __premarshalCancelVolumeJobCancelVolumeJobCancelVolumeJobPayload
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeJob(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload.Job: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// CancelVolumeJobResponse is returned by CancelVolumeJob on success.
+type CancelVolumeJobResponse struct {
+	// Fails a job. Fails with CONFLICT if the job has ended, or only has to rename volumes.
+	CancelVolumeJob *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload `json:"cancelVolumeJob"`
+}
+
+// GetCancelVolumeJob returns CancelVolumeJobResponse.CancelVolumeJob, and is useful for accessing the field via an interface.
+func (v *CancelVolumeJobResponse) GetCancelVolumeJob() *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload {
+	return v.CancelVolumeJob
+}
 
 // CertificateAuthority includes the GraphQL fields of CertificateAuthority requested by the fragment CertificateAuthority.
 // The GraphQL type's documentation follows.
@@ -846,8 +1143,8 @@ func (v *DrainNodeDrainNodeDrainNodePayload) GetNode() *Node { return v.Node }
 
 // DrainNodeResponse is returned by DrainNode on success.
 type DrainNodeResponse struct {
-	// Cordons a node and waits until its instances have ended. Instances that still run at the deadline are stopped as by
-	// `stopInstance`. `uncordonNode` cancels the drain.
+	// Cordons a node and waits until its instances have ended. Apps move their replicas to other nodes. Instances that still
+	// run at the deadline are stopped as by `stopInstance`. `uncordonNode` cancels the drain.
 	DrainNode *DrainNodeDrainNodeDrainNodePayload `json:"drainNode"`
 }
 
@@ -2273,6 +2570,220 @@ type ListServicesResponse struct {
 // GetServices returns ListServicesResponse.Services, and is useful for accessing the field via an interface.
 func (v *ListServicesResponse) GetServices() *ServiceConnection { return v.Services }
 
+// ListVolumeJobsResponse is returned by ListVolumeJobs on success.
+type ListVolumeJobsResponse struct {
+	// Lists the jobs of volumes, oldest first. Those that have ended are retained as long as terminated instances.
+	VolumeJobs *ListVolumeJobsVolumeJobsVolumeJobConnection `json:"volumeJobs"`
+}
+
+// GetVolumeJobs returns ListVolumeJobsResponse.VolumeJobs, and is useful for accessing the field via an interface.
+func (v *ListVolumeJobsResponse) GetVolumeJobs() *ListVolumeJobsVolumeJobsVolumeJobConnection {
+	return v.VolumeJobs
+}
+
+// ListVolumeJobsVolumeJobsVolumeJobConnection includes the requested fields of the GraphQL type VolumeJobConnection.
+// The GraphQL type's documentation follows.
+//
+// A page of jobs.
+type ListVolumeJobsVolumeJobsVolumeJobConnection struct {
+	// The jobs with their cursors.
+	Edges []ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge `json:"edges"`
+	// The position of the page.
+	PageInfo PageInfo `json:"pageInfo"`
+}
+
+// GetEdges returns ListVolumeJobsVolumeJobsVolumeJobConnection.Edges, and is useful for accessing the field via an interface.
+func (v *ListVolumeJobsVolumeJobsVolumeJobConnection) GetEdges() []ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge {
+	return v.Edges
+}
+
+// GetPageInfo returns ListVolumeJobsVolumeJobsVolumeJobConnection.PageInfo, and is useful for accessing the field via an interface.
+func (v *ListVolumeJobsVolumeJobsVolumeJobConnection) GetPageInfo() PageInfo { return v.PageInfo }
+
+// ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge includes the requested fields of the GraphQL type VolumeJobEdge.
+// The GraphQL type's documentation follows.
+//
+// A job with its cursor.
+type ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge struct {
+	// The job.
+	Node muster.VolumeJob `json:"-"`
+}
+
+// GetNode returns ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge.Node, and is useful for accessing the field via an interface.
+func (v *ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge) GetNode() muster.VolumeJob {
+	return v.Node
+}
+
+func (v *ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge
+		Node json.RawMessage `json:"node"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Node
+		src := firstPass.Node
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalVolumeJob(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge.Node: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge struct {
+	Node json.RawMessage `json:"node"`
+}
+
+func (v *ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge) __premarshalJSON() (*__premarshalListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge, error) {
+	var retval __premarshalListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge
+
+	{
+
+		dst := &retval.Node
+		src := v.Node
+		var err error
+		*dst, err = MarshalVolumeJob(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge.Node: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
+// ListVolumeRecordsResponse is returned by ListVolumeRecords on success.
+type ListVolumeRecordsResponse struct {
+	// Lists the records of volumes, sorted by name.
+	VolumeRecords *ListVolumeRecordsVolumeRecordsVolumeRecordConnection `json:"volumeRecords"`
+}
+
+// GetVolumeRecords returns ListVolumeRecordsResponse.VolumeRecords, and is useful for accessing the field via an interface.
+func (v *ListVolumeRecordsResponse) GetVolumeRecords() *ListVolumeRecordsVolumeRecordsVolumeRecordConnection {
+	return v.VolumeRecords
+}
+
+// ListVolumeRecordsVolumeRecordsVolumeRecordConnection includes the requested fields of the GraphQL type VolumeRecordConnection.
+// The GraphQL type's documentation follows.
+//
+// A page of records.
+type ListVolumeRecordsVolumeRecordsVolumeRecordConnection struct {
+	// The records with their cursors.
+	Edges []ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge `json:"edges"`
+	// The position of the page.
+	PageInfo PageInfo `json:"pageInfo"`
+}
+
+// GetEdges returns ListVolumeRecordsVolumeRecordsVolumeRecordConnection.Edges, and is useful for accessing the field via an interface.
+func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnection) GetEdges() []ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge {
+	return v.Edges
+}
+
+// GetPageInfo returns ListVolumeRecordsVolumeRecordsVolumeRecordConnection.PageInfo, and is useful for accessing the field via an interface.
+func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnection) GetPageInfo() PageInfo {
+	return v.PageInfo
+}
+
+// ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge includes the requested fields of the GraphQL type VolumeRecordEdge.
+// The GraphQL type's documentation follows.
+//
+// A record with its cursor.
+type ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge struct {
+	// The record.
+	Node muster.VolumeRecord `json:"-"`
+}
+
+// GetNode returns ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge.Node, and is useful for accessing the field via an interface.
+func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge) GetNode() muster.VolumeRecord {
+	return v.Node
+}
+
+func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge
+		Node json.RawMessage `json:"node"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Node
+		src := firstPass.Node
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalVolumeRecord(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge.Node: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge struct {
+	Node json.RawMessage `json:"node"`
+}
+
+func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge) __premarshalJSON() (*__premarshalListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge, error) {
+	var retval __premarshalListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge
+
+	{
+
+		dst := &retval.Node
+		src := v.Node
+		var err error
+		*dst, err = MarshalVolumeRecord(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge.Node: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
 // ListVolumesResponse is returned by ListVolumes on success.
 type ListVolumesResponse struct {
 	// Lists the volumes of all nodes, sorted by name. A name usually identifies one volume in the cluster; it is ambiguous
@@ -2548,6 +3059,8 @@ type NodeDrain struct {
 	Stopping bool `json:"stopping"`
 	// The time at which the last instance ended; null while instances run.
 	Done *time.Time `json:"done"`
+	// Whether the node is removed as soon as its replicas have moved.
+	Removes bool `json:"removes"`
 }
 
 // GetSince returns NodeDrain.Since, and is useful for accessing the field via an interface.
@@ -2561,6 +3074,9 @@ func (v *NodeDrain) GetStopping() bool { return v.Stopping }
 
 // GetDone returns NodeDrain.Done, and is useful for accessing the field via an interface.
 func (v *NodeDrain) GetDone() *time.Time { return v.Done }
+
+// GetRemoves returns NodeDrain.Removes, and is useful for accessing the field via an interface.
+func (v *NodeDrain) GetRemoves() bool { return v.Removes }
 
 // NodeEdge includes the requested fields of the GraphQL type NodeEdge.
 // The GraphQL type's documentation follows.
@@ -2766,6 +3282,15 @@ type PlanAppResponse struct {
 // GetPlanApp returns PlanAppResponse.PlanApp, and is useful for accessing the field via an interface.
 func (v *PlanAppResponse) GetPlanApp() *muster.AppPlan { return v.PlanApp }
 
+// PlanDrainResponse is returned by PlanDrain on success.
+type PlanDrainResponse struct {
+	// Returns what `drainNode` would do with each instance that runs on a node. It changes nothing.
+	PlanDrain []muster.Move `json:"planDrain"`
+}
+
+// GetPlanDrain returns PlanDrainResponse.PlanDrain, and is useful for accessing the field via an interface.
+func (v *PlanDrainResponse) GetPlanDrain() []muster.Move { return v.PlanDrain }
+
 // PullImagePullImagePullImagePayload includes the requested fields of the GraphQL type PullImagePayload.
 // The GraphQL type's documentation follows.
 //
@@ -2788,6 +3313,15 @@ type PullImageResponse struct {
 
 // GetPullImage returns PullImageResponse.PullImage, and is useful for accessing the field via an interface.
 func (v *PullImageResponse) GetPullImage() *PullImagePullImagePullImagePayload { return v.PullImage }
+
+// ReadAppBackupsResponse is returned by ReadAppBackups on success.
+type ReadAppBackupsResponse struct {
+	// Returns an app, or null. A key that is limited to some nodes sees no apps.
+	App *AppBackups `json:"app"`
+}
+
+// GetApp returns ReadAppBackupsResponse.App, and is useful for accessing the field via an interface.
+func (v *ReadAppBackupsResponse) GetApp() *AppBackups { return v.App }
 
 // ReadAssignmentsResponse is returned by ReadAssignments on success.
 type ReadAssignmentsResponse struct {
@@ -2931,6 +3465,110 @@ type ReadServerInfoResponse struct {
 
 // GetServerInfo returns ReadServerInfoResponse.ServerInfo, and is useful for accessing the field via an interface.
 func (v *ReadServerInfoResponse) GetServerInfo() *ServerInfo { return v.ServerInfo }
+
+// RecoverAppResponse is returned by RecoverApp on success.
+type RecoverAppResponse struct {
+	// Gives up the replicas of an app on nodes that are not HEALTHY, restores their volumes elsewhere, and starts them
+	// there. A node that returns stops its replicas, and keeps its volumes under other names.
+	RecoverApp *Recovery `json:"recoverApp"`
+}
+
+// GetRecoverApp returns RecoverAppResponse.RecoverApp, and is useful for accessing the field via an interface.
+func (v *RecoverAppResponse) GetRecoverApp() *Recovery { return v.RecoverApp }
+
+// Recovery includes the requested fields of the GraphQL type RecoverAppPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `recoverApp`.
+type Recovery struct {
+	// The app.
+	App *App `json:"app"`
+	// The restores for which the replicas wait.
+	Jobs []muster.VolumeJob `json:"-"`
+}
+
+// GetApp returns Recovery.App, and is useful for accessing the field via an interface.
+func (v *Recovery) GetApp() *App { return v.App }
+
+// GetJobs returns Recovery.Jobs, and is useful for accessing the field via an interface.
+func (v *Recovery) GetJobs() []muster.VolumeJob { return v.Jobs }
+
+func (v *Recovery) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*Recovery
+		Jobs []json.RawMessage `json:"jobs"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.Recovery = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Jobs
+		src := firstPass.Jobs
+		*dst = make(
+			[]muster.VolumeJob,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			if len(src) != 0 && string(src) != "null" {
+				err = UnmarshalVolumeJob(
+					src, dst)
+				if err != nil {
+					return fmt.Errorf(
+						"unable to unmarshal Recovery.Jobs: %w", err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalRecovery struct {
+	App *App `json:"app"`
+
+	Jobs []json.RawMessage `json:"jobs"`
+}
+
+func (v *Recovery) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *Recovery) __premarshalJSON() (*__premarshalRecovery, error) {
+	var retval __premarshalRecovery
+
+	retval.App = v.App
+	{
+
+		dst := &retval.Jobs
+		src := v.Jobs
+		*dst = make(
+			[]json.RawMessage,
+			len(src))
+		for i, src := range src {
+			dst := &(*dst)[i]
+			var err error
+			*dst, err = MarshalVolumeJob(
+				&src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal Recovery.Jobs: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
 
 // RegisterNodeResponse is returned by RegisterNode on success.
 type RegisterNodeResponse struct {
@@ -3076,6 +3714,10 @@ type Release struct {
 	EnvNames []string `json:"envNames"`
 	// The command that must succeed before its first replica starts; empty for none.
 	BeforeDeploy []string `json:"beforeDeploy"`
+	// Whether a replica never runs beside its replacement.
+	Exclusive bool `json:"exclusive"`
+	// Whether a node gets at most one replica.
+	OnePerNode bool `json:"onePerNode"`
 	// The name of the caller that deployed it.
 	Actor string `json:"actor"`
 	// The time of its deployment.
@@ -3108,6 +3750,12 @@ func (v *Release) GetEnvNames() []string { return v.EnvNames }
 
 // GetBeforeDeploy returns Release.BeforeDeploy, and is useful for accessing the field via an interface.
 func (v *Release) GetBeforeDeploy() []string { return v.BeforeDeploy }
+
+// GetExclusive returns Release.Exclusive, and is useful for accessing the field via an interface.
+func (v *Release) GetExclusive() bool { return v.Exclusive }
+
+// GetOnePerNode returns Release.OnePerNode, and is useful for accessing the field via an interface.
+func (v *Release) GetOnePerNode() bool { return v.OnePerNode }
 
 // GetActor returns Release.Actor, and is useful for accessing the field via an interface.
 func (v *Release) GetActor() string { return v.Actor }
@@ -3799,6 +4447,95 @@ func (v *RestartServiceRestartServiceRestartServicePayload) GetService() *Servic
 // GetRevision returns RestartServiceRestartServiceRestartServicePayload.Revision, and is useful for accessing the field via an interface.
 func (v *RestartServiceRestartServiceRestartServicePayload) GetRevision() int64 { return v.Revision }
 
+// RestoreVolumeResponse is returned by RestoreVolume on success.
+type RestoreVolumeResponse struct {
+	// Starts to restore a backup as a volume. Volumes that have its name are renamed and kept, on every node. Fails with
+	// CONFLICT while an instance uses one of them.
+	RestoreVolume *RestoreVolumeRestoreVolumeRestoreVolumePayload `json:"restoreVolume"`
+}
+
+// GetRestoreVolume returns RestoreVolumeResponse.RestoreVolume, and is useful for accessing the field via an interface.
+func (v *RestoreVolumeResponse) GetRestoreVolume() *RestoreVolumeRestoreVolumeRestoreVolumePayload {
+	return v.RestoreVolume
+}
+
+// RestoreVolumeRestoreVolumeRestoreVolumePayload includes the requested fields of the GraphQL type RestoreVolumePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `restoreVolume`.
+type RestoreVolumeRestoreVolumeRestoreVolumePayload struct {
+	// The job.
+	Job *muster.VolumeJob `json:"-"`
+}
+
+// GetJob returns RestoreVolumeRestoreVolumeRestoreVolumePayload.Job, and is useful for accessing the field via an interface.
+func (v *RestoreVolumeRestoreVolumeRestoreVolumePayload) GetJob() *muster.VolumeJob { return v.Job }
+
+func (v *RestoreVolumeRestoreVolumeRestoreVolumePayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*RestoreVolumeRestoreVolumeRestoreVolumePayload
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.RestoreVolumeRestoreVolumeRestoreVolumePayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(muster.VolumeJob)
+			err = UnmarshalVolumeJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal RestoreVolumeRestoreVolumeRestoreVolumePayload.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalRestoreVolumeRestoreVolumeRestoreVolumePayload struct {
+	Job json.RawMessage `json:"job"`
+}
+
+func (v *RestoreVolumeRestoreVolumeRestoreVolumePayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *RestoreVolumeRestoreVolumeRestoreVolumePayload) __premarshalJSON() (*__premarshalRestoreVolumeRestoreVolumeRestoreVolumePayload, error) {
+	var retval __premarshalRestoreVolumeRestoreVolumeRestoreVolumePayload
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeJob(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal RestoreVolumeRestoreVolumeRestoreVolumePayload.Job: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
 // ResumeRolloutResponse is returned by ResumeRollout on success.
 type ResumeRolloutResponse struct {
 	// Continues a paused rollout.
@@ -3821,6 +4558,54 @@ type ResumeRolloutResumeRolloutResumeRolloutPayload struct {
 
 // GetApp returns ResumeRolloutResumeRolloutResumeRolloutPayload.App, and is useful for accessing the field via an interface.
 func (v *ResumeRolloutResumeRolloutResumeRolloutPayload) GetApp() *App { return v.App }
+
+// RetireNodeRemoveNodeRemoveNodePayload includes the requested fields of the GraphQL type RemoveNodePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `removeNode`.
+type RetireNodeRemoveNodeRemoveNodePayload struct {
+	// The last state of the node.
+	Node *Node `json:"node"`
+}
+
+// GetNode returns RetireNodeRemoveNodeRemoveNodePayload.Node, and is useful for accessing the field via an interface.
+func (v *RetireNodeRemoveNodeRemoveNodePayload) GetNode() *Node { return v.Node }
+
+// RetireNodeResponse is returned by RetireNode on success.
+type RetireNodeResponse struct {
+	// Removes a node from the registry. Its instances become LOST, and its agent can no longer register.
+	RemoveNode *RetireNodeRemoveNodeRemoveNodePayload `json:"removeNode"`
+}
+
+// GetRemoveNode returns RetireNodeResponse.RemoveNode, and is useful for accessing the field via an interface.
+func (v *RetireNodeResponse) GetRemoveNode() *RetireNodeRemoveNodeRemoveNodePayload {
+	return v.RemoveNode
+}
+
+// RevealVolumeBackupKeyResponse is returned by RevealVolumeBackupKey on success.
+type RevealVolumeBackupKeyResponse struct {
+	// Returns the key of volume backups, and records that in the audit.
+	RevealVolumeBackupKey *RevealVolumeBackupKeyRevealVolumeBackupKeyRevealVolumeBackupKeyPayload `json:"revealVolumeBackupKey"`
+}
+
+// GetRevealVolumeBackupKey returns RevealVolumeBackupKeyResponse.RevealVolumeBackupKey, and is useful for accessing the field via an interface.
+func (v *RevealVolumeBackupKeyResponse) GetRevealVolumeBackupKey() *RevealVolumeBackupKeyRevealVolumeBackupKeyRevealVolumeBackupKeyPayload {
+	return v.RevealVolumeBackupKey
+}
+
+// RevealVolumeBackupKeyRevealVolumeBackupKeyRevealVolumeBackupKeyPayload includes the requested fields of the GraphQL type RevealVolumeBackupKeyPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `revealVolumeBackupKey`.
+type RevealVolumeBackupKeyRevealVolumeBackupKeyRevealVolumeBackupKeyPayload struct {
+	// The key. Without it, nobody can read the backups: store it outside of the cluster.
+	Key *string `json:"key"`
+}
+
+// GetKey returns RevealVolumeBackupKeyRevealVolumeBackupKeyRevealVolumeBackupKeyPayload.Key, and is useful for accessing the field via an interface.
+func (v *RevealVolumeBackupKeyRevealVolumeBackupKeyRevealVolumeBackupKeyPayload) GetKey() *string {
+	return v.Key
+}
 
 // RevokeAccessKeyResponse is returned by RevokeAccessKey on success.
 type RevokeAccessKeyResponse struct {
@@ -4070,6 +4855,186 @@ type ScaleAppScaleAppScaleAppPayload struct {
 
 // GetApp returns ScaleAppScaleAppScaleAppPayload.App, and is useful for accessing the field via an interface.
 func (v *ScaleAppScaleAppScaleAppPayload) GetApp() *App { return v.App }
+
+// ScanVolumeBackupsResponse is returned by ScanVolumeBackups on success.
+type ScanVolumeBackupsResponse struct {
+	// Starts to read the list of a volume's backups from its repository, which may have some that this server does not know.
+	ScanVolumeBackups *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload `json:"scanVolumeBackups"`
+}
+
+// GetScanVolumeBackups returns ScanVolumeBackupsResponse.ScanVolumeBackups, and is useful for accessing the field via an interface.
+func (v *ScanVolumeBackupsResponse) GetScanVolumeBackups() *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload {
+	return v.ScanVolumeBackups
+}
+
+// ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload includes the requested fields of the GraphQL type ScanVolumeBackupsPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `scanVolumeBackups`.
+type ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload struct {
+	// The job.
+	Job *muster.VolumeJob `json:"-"`
+}
+
+// GetJob returns ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload.Job, and is useful for accessing the field via an interface.
+func (v *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload) GetJob() *muster.VolumeJob {
+	return v.Job
+}
+
+func (v *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(muster.VolumeJob)
+			err = UnmarshalVolumeJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload struct {
+	Job json.RawMessage `json:"job"`
+}
+
+func (v *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload) __premarshalJSON() (*__premarshalScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload, error) {
+	var retval __premarshalScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeJob(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload.Job: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// ScheduleVolumeBackupsResponse is returned by ScheduleVolumeBackups on success.
+type ScheduleVolumeBackupsResponse struct {
+	// Sets the interval between the backups of a volume that belongs to no app.
+	ScheduleVolumeBackups *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload `json:"scheduleVolumeBackups"`
+}
+
+// GetScheduleVolumeBackups returns ScheduleVolumeBackupsResponse.ScheduleVolumeBackups, and is useful for accessing the field via an interface.
+func (v *ScheduleVolumeBackupsResponse) GetScheduleVolumeBackups() *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload {
+	return v.ScheduleVolumeBackups
+}
+
+// ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload includes the requested fields of the GraphQL type ScheduleVolumeBackupsPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `scheduleVolumeBackups`.
+type ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload struct {
+	// The record of the volume; null if it has neither a schedule nor backups.
+	Record *muster.VolumeRecord `json:"-"`
+}
+
+// GetRecord returns ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload.Record, and is useful for accessing the field via an interface.
+func (v *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload) GetRecord() *muster.VolumeRecord {
+	return v.Record
+}
+
+func (v *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload
+		Record json.RawMessage `json:"record"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Record
+		src := firstPass.Record
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(muster.VolumeRecord)
+			err = UnmarshalVolumeRecord(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload.Record: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload struct {
+	Record json.RawMessage `json:"record"`
+}
+
+func (v *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload) __premarshalJSON() (*__premarshalScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload, error) {
+	var retval __premarshalScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload
+
+	{
+
+		dst := &retval.Record
+		src := v.Record
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeRecord(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload.Record: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
 
 // ServerInfo includes the GraphQL fields of ServerInfo requested by the fragment ServerInfo.
 // The GraphQL type's documentation follows.
@@ -4884,6 +5849,31 @@ func (v *ServiceNode) GetUID() muster.NodeUID { return v.UID }
 // GetAddr returns ServiceNode.Addr, and is useful for accessing the field via an interface.
 func (v *ServiceNode) GetAddr() string { return v.Addr }
 
+// SetVolumeBackupKeyResponse is returned by SetVolumeBackupKey on success.
+type SetVolumeBackupKeyResponse struct {
+	// Creates or stores the key that encrypts the backups of volumes.
+	SetVolumeBackupKey *SetVolumeBackupKeySetVolumeBackupKeySetVolumeBackupKeyPayload `json:"setVolumeBackupKey"`
+}
+
+// GetSetVolumeBackupKey returns SetVolumeBackupKeyResponse.SetVolumeBackupKey, and is useful for accessing the field via an interface.
+func (v *SetVolumeBackupKeyResponse) GetSetVolumeBackupKey() *SetVolumeBackupKeySetVolumeBackupKeySetVolumeBackupKeyPayload {
+	return v.SetVolumeBackupKey
+}
+
+// SetVolumeBackupKeySetVolumeBackupKeySetVolumeBackupKeyPayload includes the requested fields of the GraphQL type SetVolumeBackupKeyPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `setVolumeBackupKey`.
+type SetVolumeBackupKeySetVolumeBackupKeySetVolumeBackupKeyPayload struct {
+	// The key. Without it, nobody can read the backups: store it outside of the cluster.
+	Key *string `json:"key"`
+}
+
+// GetKey returns SetVolumeBackupKeySetVolumeBackupKeySetVolumeBackupKeyPayload.Key, and is useful for accessing the field via an interface.
+func (v *SetVolumeBackupKeySetVolumeBackupKeySetVolumeBackupKeyPayload) GetKey() *string {
+	return v.Key
+}
+
 // SignIn includes the requested fields of the GraphQL type CreateSignInPayload.
 // The GraphQL type's documentation follows.
 //
@@ -5172,6 +6162,97 @@ type VerifyFeedVerifyFeedVerifyFeedPayload struct {
 // GetFindings returns VerifyFeedVerifyFeedVerifyFeedPayload.Findings, and is useful for accessing the field via an interface.
 func (v *VerifyFeedVerifyFeedVerifyFeedPayload) GetFindings() []muster.FeedFinding { return v.Findings }
 
+// VerifyVolumeBackupResponse is returned by VerifyVolumeBackup on success.
+type VerifyVolumeBackupResponse struct {
+	// Starts to restore the newest backup of a volume into a temporary one. For a volume of an app, a replica without a
+	// network must then pass its checks with the data.
+	VerifyVolumeBackup *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload `json:"verifyVolumeBackup"`
+}
+
+// GetVerifyVolumeBackup returns VerifyVolumeBackupResponse.VerifyVolumeBackup, and is useful for accessing the field via an interface.
+func (v *VerifyVolumeBackupResponse) GetVerifyVolumeBackup() *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload {
+	return v.VerifyVolumeBackup
+}
+
+// VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload includes the requested fields of the GraphQL type VerifyVolumeBackupPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `verifyVolumeBackup`.
+type VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload struct {
+	// The job.
+	Job *muster.VolumeJob `json:"-"`
+}
+
+// GetJob returns VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload.Job, and is useful for accessing the field via an interface.
+func (v *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload) GetJob() *muster.VolumeJob {
+	return v.Job
+}
+
+func (v *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload
+		Job json.RawMessage `json:"job"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Job
+		src := firstPass.Job
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(muster.VolumeJob)
+			err = UnmarshalVolumeJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload.Job: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalVerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload struct {
+	Job json.RawMessage `json:"job"`
+}
+
+func (v *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload) __premarshalJSON() (*__premarshalVerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload, error) {
+	var retval __premarshalVerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload
+
+	{
+
+		dst := &retval.Job
+		src := v.Job
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeJob(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload.Job: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
 // Volume includes the GraphQL fields of Volume requested by the fragment Volume.
 // The GraphQL type's documentation follows.
 //
@@ -5237,6 +6318,154 @@ func (v *VolumeEdge) GetCursor() string { return v.Cursor }
 
 // GetNode returns VolumeEdge.Node, and is useful for accessing the field via an interface.
 func (v *VolumeEdge) GetNode() *Volume { return v.Node }
+
+// VolumeJobByIDResponse is returned by VolumeJobByID on success.
+type VolumeJobByIDResponse struct {
+	// Returns a job, or null if there is none.
+	VolumeJob *muster.VolumeJob `json:"-"`
+}
+
+// GetVolumeJob returns VolumeJobByIDResponse.VolumeJob, and is useful for accessing the field via an interface.
+func (v *VolumeJobByIDResponse) GetVolumeJob() *muster.VolumeJob { return v.VolumeJob }
+
+func (v *VolumeJobByIDResponse) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*VolumeJobByIDResponse
+		VolumeJob json.RawMessage `json:"volumeJob"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.VolumeJobByIDResponse = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.VolumeJob
+		src := firstPass.VolumeJob
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(muster.VolumeJob)
+			err = UnmarshalVolumeJob(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal VolumeJobByIDResponse.VolumeJob: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalVolumeJobByIDResponse struct {
+	VolumeJob json.RawMessage `json:"volumeJob"`
+}
+
+func (v *VolumeJobByIDResponse) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *VolumeJobByIDResponse) __premarshalJSON() (*__premarshalVolumeJobByIDResponse, error) {
+	var retval __premarshalVolumeJobByIDResponse
+
+	{
+
+		dst := &retval.VolumeJob
+		src := v.VolumeJob
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeJob(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal VolumeJobByIDResponse.VolumeJob: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
+
+// VolumeRecordByNameResponse is returned by VolumeRecordByName on success.
+type VolumeRecordByNameResponse struct {
+	// Returns the record of a volume, or null if it belongs to no app and has no backups.
+	VolumeRecord *muster.VolumeRecord `json:"-"`
+}
+
+// GetVolumeRecord returns VolumeRecordByNameResponse.VolumeRecord, and is useful for accessing the field via an interface.
+func (v *VolumeRecordByNameResponse) GetVolumeRecord() *muster.VolumeRecord { return v.VolumeRecord }
+
+func (v *VolumeRecordByNameResponse) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*VolumeRecordByNameResponse
+		VolumeRecord json.RawMessage `json:"volumeRecord"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.VolumeRecordByNameResponse = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.VolumeRecord
+		src := firstPass.VolumeRecord
+		if len(src) != 0 && string(src) != "null" {
+			*dst = new(muster.VolumeRecord)
+			err = UnmarshalVolumeRecord(
+				src, *dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal VolumeRecordByNameResponse.VolumeRecord: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshalVolumeRecordByNameResponse struct {
+	VolumeRecord json.RawMessage `json:"volumeRecord"`
+}
+
+func (v *VolumeRecordByNameResponse) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *VolumeRecordByNameResponse) __premarshalJSON() (*__premarshalVolumeRecordByNameResponse, error) {
+	var retval __premarshalVolumeRecordByNameResponse
+
+	{
+
+		dst := &retval.VolumeRecord
+		src := v.VolumeRecord
+		if src != nil {
+			var err error
+			*dst, err = MarshalVolumeRecord(
+				src)
+			if err != nil {
+				return nil, fmt.Errorf(
+					"unable to marshal VolumeRecordByNameResponse.VolumeRecord: %w", err)
+			}
+		}
+	}
+	return &retval, nil
+}
 
 // VolumeState includes the requested fields of the GraphQL type Volume.
 // The GraphQL type's documentation follows.
@@ -5792,6 +7021,22 @@ type __AppServicesInput struct {
 
 // GetId returns __AppServicesInput.Id, and is useful for accessing the field via an interface.
 func (v *__AppServicesInput) GetId() string { return v.Id }
+
+// __BackUpVolumeInput is used internally by genqlient
+type __BackUpVolumeInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __BackUpVolumeInput.Name, and is useful for accessing the field via an interface.
+func (v *__BackUpVolumeInput) GetName() string { return v.Name }
+
+// __CancelVolumeJobInput is used internally by genqlient
+type __CancelVolumeJobInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __CancelVolumeJobInput.Id, and is useful for accessing the field via an interface.
+func (v *__CancelVolumeJobInput) GetId() string { return v.Id }
 
 // __CordonNodeInput is used internally by genqlient
 type __CordonNodeInput struct {
@@ -6493,6 +7738,30 @@ func (v *__ListServicesInput) GetFirst() *int { return v.First }
 // GetAfter returns __ListServicesInput.After, and is useful for accessing the field via an interface.
 func (v *__ListServicesInput) GetAfter() *string { return v.After }
 
+// __ListVolumeJobsInput is used internally by genqlient
+type __ListVolumeJobsInput struct {
+	First *int    `json:"first"`
+	After *string `json:"after"`
+}
+
+// GetFirst returns __ListVolumeJobsInput.First, and is useful for accessing the field via an interface.
+func (v *__ListVolumeJobsInput) GetFirst() *int { return v.First }
+
+// GetAfter returns __ListVolumeJobsInput.After, and is useful for accessing the field via an interface.
+func (v *__ListVolumeJobsInput) GetAfter() *string { return v.After }
+
+// __ListVolumeRecordsInput is used internally by genqlient
+type __ListVolumeRecordsInput struct {
+	First *int    `json:"first"`
+	After *string `json:"after"`
+}
+
+// GetFirst returns __ListVolumeRecordsInput.First, and is useful for accessing the field via an interface.
+func (v *__ListVolumeRecordsInput) GetFirst() *int { return v.First }
+
+// GetAfter returns __ListVolumeRecordsInput.After, and is useful for accessing the field via an interface.
+func (v *__ListVolumeRecordsInput) GetAfter() *string { return v.After }
+
 // __ListVolumesInput is used internally by genqlient
 type __ListVolumesInput struct {
 	NodeId *string `json:"nodeId"`
@@ -6635,6 +7904,14 @@ func (v *__PlanAppInput) __premarshalJSON() (*__premarshal__PlanAppInput, error)
 	return &retval, nil
 }
 
+// __PlanDrainInput is used internally by genqlient
+type __PlanDrainInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __PlanDrainInput.Id, and is useful for accessing the field via an interface.
+func (v *__PlanDrainInput) GetId() string { return v.Id }
+
 // __PullImageInput is used internally by genqlient
 type __PullImageInput struct {
 	Reference string         `json:"reference"`
@@ -6729,6 +8006,14 @@ func (v *__PullImageInput) __premarshalJSON() (*__premarshal__PullImageInput, er
 	return &retval, nil
 }
 
+// __ReadAppBackupsInput is used internally by genqlient
+type __ReadAppBackupsInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __ReadAppBackupsInput.Id, and is useful for accessing the field via an interface.
+func (v *__ReadAppBackupsInput) GetId() string { return v.Id }
+
 // __ReadAssignmentsInput is used internally by genqlient
 type __ReadAssignmentsInput struct {
 	Uid         string `json:"uid"`
@@ -6776,6 +8061,14 @@ func (v *__ReadPeersInput) GetUid() string { return v.Uid }
 
 // GetIncarnation returns __ReadPeersInput.Incarnation, and is useful for accessing the field via an interface.
 func (v *__ReadPeersInput) GetIncarnation() int64 { return v.Incarnation }
+
+// __RecoverAppInput is used internally by genqlient
+type __RecoverAppInput struct {
+	Input muster.RecoverAppInput `json:"input"`
+}
+
+// GetInput returns __RecoverAppInput.Input, and is useful for accessing the field via an interface.
+func (v *__RecoverAppInput) GetInput() muster.RecoverAppInput { return v.Input }
 
 // __RegisterInput is used internally by genqlient
 type __RegisterInput struct {
@@ -7025,6 +8318,14 @@ type __RestartServiceInput struct {
 // GetId returns __RestartServiceInput.Id, and is useful for accessing the field via an interface.
 func (v *__RestartServiceInput) GetId() string { return v.Id }
 
+// __RestoreVolumeInput is used internally by genqlient
+type __RestoreVolumeInput struct {
+	Input muster.RestoreVolumeInput `json:"input"`
+}
+
+// GetInput returns __RestoreVolumeInput.Input, and is useful for accessing the field via an interface.
+func (v *__RestoreVolumeInput) GetInput() muster.RestoreVolumeInput { return v.Input }
+
 // __ResumeRolloutInput is used internally by genqlient
 type __ResumeRolloutInput struct {
 	Id string `json:"id"`
@@ -7032,6 +8333,22 @@ type __ResumeRolloutInput struct {
 
 // GetId returns __ResumeRolloutInput.Id, and is useful for accessing the field via an interface.
 func (v *__ResumeRolloutInput) GetId() string { return v.Id }
+
+// __RetireNodeInput is used internally by genqlient
+type __RetireNodeInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __RetireNodeInput.Id, and is useful for accessing the field via an interface.
+func (v *__RetireNodeInput) GetId() string { return v.Id }
+
+// __RevealVolumeBackupKeyInput is used internally by genqlient
+type __RevealVolumeBackupKeyInput struct {
+	Reason string `json:"reason"`
+}
+
+// GetReason returns __RevealVolumeBackupKeyInput.Reason, and is useful for accessing the field via an interface.
+func (v *__RevealVolumeBackupKeyInput) GetReason() string { return v.Reason }
 
 // __RevokeAccessKeyInput is used internally by genqlient
 type __RevokeAccessKeyInput struct {
@@ -7153,6 +8470,91 @@ type __ScaleAppInput struct {
 // GetInput returns __ScaleAppInput.Input, and is useful for accessing the field via an interface.
 func (v *__ScaleAppInput) GetInput() muster.ScaleAppInput { return v.Input }
 
+// __ScanVolumeBackupsInput is used internally by genqlient
+type __ScanVolumeBackupsInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __ScanVolumeBackupsInput.Name, and is useful for accessing the field via an interface.
+func (v *__ScanVolumeBackupsInput) GetName() string { return v.Name }
+
+// __ScheduleVolumeBackupsInput is used internally by genqlient
+type __ScheduleVolumeBackupsInput struct {
+	Name  string        `json:"name"`
+	Every time.Duration `json:"-"`
+}
+
+// GetName returns __ScheduleVolumeBackupsInput.Name, and is useful for accessing the field via an interface.
+func (v *__ScheduleVolumeBackupsInput) GetName() string { return v.Name }
+
+// GetEvery returns __ScheduleVolumeBackupsInput.Every, and is useful for accessing the field via an interface.
+func (v *__ScheduleVolumeBackupsInput) GetEvery() time.Duration { return v.Every }
+
+func (v *__ScheduleVolumeBackupsInput) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*__ScheduleVolumeBackupsInput
+		Every json.RawMessage `json:"every"`
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.__ScheduleVolumeBackupsInput = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	{
+		dst := &v.Every
+		src := firstPass.Every
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalDuration(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal __ScheduleVolumeBackupsInput.Every: %w", err)
+			}
+		}
+	}
+	return nil
+}
+
+type __premarshal__ScheduleVolumeBackupsInput struct {
+	Name string `json:"name"`
+
+	Every json.RawMessage `json:"every"`
+}
+
+func (v *__ScheduleVolumeBackupsInput) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *__ScheduleVolumeBackupsInput) __premarshalJSON() (*__premarshal__ScheduleVolumeBackupsInput, error) {
+	var retval __premarshal__ScheduleVolumeBackupsInput
+
+	retval.Name = v.Name
+	{
+
+		dst := &retval.Every
+		src := v.Every
+		var err error
+		*dst, err = MarshalDuration(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal __ScheduleVolumeBackupsInput.Every: %w", err)
+		}
+	}
+	return &retval, nil
+}
+
 // __ServiceByIDInput is used internally by genqlient
 type __ServiceByIDInput struct {
 	Id string `json:"id"`
@@ -7180,6 +8582,18 @@ func (v *__ServiceLogsInput) GetTail() *int { return v.Tail }
 
 // GetFollow returns __ServiceLogsInput.Follow, and is useful for accessing the field via an interface.
 func (v *__ServiceLogsInput) GetFollow() *bool { return v.Follow }
+
+// __SetVolumeBackupKeyInput is used internally by genqlient
+type __SetVolumeBackupKeyInput struct {
+	Key     string `json:"key"`
+	Replace bool   `json:"replace"`
+}
+
+// GetKey returns __SetVolumeBackupKeyInput.Key, and is useful for accessing the field via an interface.
+func (v *__SetVolumeBackupKeyInput) GetKey() string { return v.Key }
+
+// GetReplace returns __SetVolumeBackupKeyInput.Replace, and is useful for accessing the field via an interface.
+func (v *__SetVolumeBackupKeyInput) GetReplace() bool { return v.Replace }
 
 // __StartAppInput is used internally by genqlient
 type __StartAppInput struct {
@@ -7260,6 +8674,30 @@ type __VerifyFeedInput struct {
 
 // GetRepair returns __VerifyFeedInput.Repair, and is useful for accessing the field via an interface.
 func (v *__VerifyFeedInput) GetRepair() *bool { return v.Repair }
+
+// __VerifyVolumeBackupInput is used internally by genqlient
+type __VerifyVolumeBackupInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __VerifyVolumeBackupInput.Name, and is useful for accessing the field via an interface.
+func (v *__VerifyVolumeBackupInput) GetName() string { return v.Name }
+
+// __VolumeJobByIDInput is used internally by genqlient
+type __VolumeJobByIDInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __VolumeJobByIDInput.Id, and is useful for accessing the field via an interface.
+func (v *__VolumeJobByIDInput) GetId() string { return v.Id }
+
+// __VolumeRecordByNameInput is used internally by genqlient
+type __VolumeRecordByNameInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __VolumeRecordByNameInput.Name, and is useful for accessing the field via an interface.
+func (v *__VolumeRecordByNameInput) GetName() string { return v.Name }
 
 // __WatchAppsInput is used internally by genqlient
 type __WatchAppsInput struct {
@@ -7706,6 +9144,8 @@ fragment Release on Release {
 	}
 	envNames
 	beforeDeploy
+	exclusive
+	onePerNode
 	actor
 	createdAt
 }
@@ -7879,6 +9319,118 @@ func AppServices(
 	return data_, err_
 }
 
+// The mutation executed by BackUpVolume.
+const BackUpVolume_Operation = `
+mutation BackUpVolume ($name: String!) {
+	backUpVolume(input: {name:$name}) {
+		job {
+			... VolumeJobFields
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+	}
+}
+`
+
+func BackUpVolume(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *BackUpVolumeResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "BackUpVolume",
+		Query:  BackUpVolume_Operation,
+		Variables: &__BackUpVolumeInput{
+			Name: name,
+		},
+	}
+
+	data_ = &BackUpVolumeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by CancelVolumeJob.
+const CancelVolumeJob_Operation = `
+mutation CancelVolumeJob ($id: ID!) {
+	cancelVolumeJob(input: {id:$id}) {
+		job {
+			... VolumeJobFields
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+	}
+}
+`
+
+func CancelVolumeJob(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *CancelVolumeJobResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "CancelVolumeJob",
+		Query:  CancelVolumeJob_Operation,
+		Variables: &__CancelVolumeJobInput{
+			Id: id,
+		},
+	}
+
+	data_ = &CancelVolumeJobResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by CordonNode.
 const CordonNode_Operation = `
 mutation CordonNode ($id: ID!, $reason: String!) {
@@ -7909,6 +9461,7 @@ fragment Node on Node {
 		deadline
 		stopping
 		done
+		removes
 	}
 	labels
 	lastSeen
@@ -8245,6 +9798,8 @@ fragment Release on Release {
 	}
 	envNames
 	beforeDeploy
+	exclusive
+	onePerNode
 	actor
 	createdAt
 }
@@ -8504,6 +10059,7 @@ fragment Node on Node {
 		deadline
 		stopping
 		done
+		removes
 	}
 	labels
 	lastSeen
@@ -8607,6 +10163,7 @@ fragment Node on Node {
 		deadline
 		stopping
 		done
+		removes
 	}
 	labels
 	lastSeen
@@ -9107,6 +10664,7 @@ fragment Node on Node {
 		deadline
 		stopping
 		done
+		removes
 	}
 	labels
 	lastSeen
@@ -10125,6 +11683,7 @@ fragment Node on Node {
 		deadline
 		stopping
 		done
+		removes
 	}
 	labels
 	lastSeen
@@ -10448,6 +12007,150 @@ func ListServices(
 	return data_, err_
 }
 
+// The query executed by ListVolumeJobs.
+const ListVolumeJobs_Operation = `
+query ListVolumeJobs ($first: Int, $after: String) {
+	volumeJobs(first: $first, after: $after) {
+		edges {
+			node {
+				... VolumeJobFields
+			}
+		}
+		pageInfo {
+			... PageInfo
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+	}
+}
+fragment PageInfo on PageInfo {
+	hasNextPage
+	hasPreviousPage
+	startCursor
+	endCursor
+}
+`
+
+func ListVolumeJobs(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	first *int,
+	after *string,
+) (data_ *ListVolumeJobsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListVolumeJobs",
+		Query:  ListVolumeJobs_Operation,
+		Variables: &__ListVolumeJobsInput{
+			First: first,
+			After: after,
+		},
+	}
+
+	data_ = &ListVolumeJobsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ListVolumeRecords.
+const ListVolumeRecords_Operation = `
+query ListVolumeRecords ($first: Int, $after: String) {
+	volumeRecords(first: $first, after: $after) {
+		edges {
+			node {
+				... VolumeRecordFields
+			}
+		}
+		pageInfo {
+			... PageInfo
+		}
+	}
+}
+fragment VolumeRecordFields on VolumeRecord {
+	name
+	app
+	every
+	attemptedAt
+	failure
+	revision
+	backups {
+		id
+		at
+		size
+	}
+	kept {
+		name
+		node
+	}
+	verification {
+		restorable
+		checked
+		backup
+		dataAt
+		at
+		took
+		reason
+	}
+}
+fragment PageInfo on PageInfo {
+	hasNextPage
+	hasPreviousPage
+	startCursor
+	endCursor
+}
+`
+
+func ListVolumeRecords(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	first *int,
+	after *string,
+) (data_ *ListVolumeRecordsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListVolumeRecords",
+		Query:  ListVolumeRecords_Operation,
+		Variables: &__ListVolumeRecordsInput{
+			First: first,
+			After: after,
+		},
+	}
+
+	data_ = &ListVolumeRecordsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ListVolumes.
 const ListVolumes_Operation = `
 query ListVolumes ($nodeId: ID, $first: Int, $after: String) {
@@ -10693,6 +12396,7 @@ fragment Node on Node {
 		deadline
 		stopping
 		done
+		removes
 	}
 	labels
 	lastSeen
@@ -10872,6 +12576,45 @@ func PlanApp(
 	return data_, err_
 }
 
+// The query executed by PlanDrain.
+const PlanDrain_Operation = `
+query PlanDrain ($id: ID!) {
+	planDrain(id: $id) {
+		instance
+		name
+		app
+		action
+		node
+		reason
+	}
+}
+`
+
+func PlanDrain(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *PlanDrainResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "PlanDrain",
+		Query:  PlanDrain_Operation,
+		Variables: &__PlanDrainInput{
+			Id: id,
+		},
+	}
+
+	data_ = &PlanDrainResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by PullImage.
 const PullImage_Operation = `
 mutation PullImage ($reference: String!, $name: String!, $id: String!, $wait: Duration) {
@@ -10966,10 +12709,103 @@ func PullImage(
 	return data_, err_
 }
 
+// The query executed by ReadAppBackups.
+const ReadAppBackups_Operation = `
+query ReadAppBackups ($id: ID!) {
+	app(id: $id) {
+		backupPolicy {
+			every
+			keep
+			keepDays
+			pause
+			before
+			after
+			verifyEvery
+		}
+		volumeRecords {
+			... VolumeRecordFields
+		}
+	}
+}
+fragment VolumeRecordFields on VolumeRecord {
+	name
+	app
+	every
+	attemptedAt
+	failure
+	revision
+	backups {
+		id
+		at
+		size
+	}
+	kept {
+		name
+		node
+	}
+	verification {
+		restorable
+		checked
+		backup
+		dataAt
+		at
+		took
+		reason
+	}
+}
+`
+
+func ReadAppBackups(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *ReadAppBackupsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ReadAppBackups",
+		Query:  ReadAppBackups_Operation,
+		Variables: &__ReadAppBackupsInput{
+			Id: id,
+		},
+	}
+
+	data_ = &ReadAppBackupsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The query executed by ReadAssignments.
 const ReadAssignments_Operation = `
 query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 	assignments(uid: $uid, incarnation: $incarnation) {
+		volumeTasks {
+			job
+			kind
+			key
+			now
+			service
+			retain
+			volumes {
+				name
+				backup
+				as
+				keptAs
+				temporary
+			}
+			policy {
+				keep
+				keepDays
+				pause
+				before
+				after
+			}
+		}
 		epoch
 		desiredRevision
 		subnet
@@ -10979,6 +12815,7 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 			machine
 			desired
 			ended
+			lease
 			name
 			baseImage
 			imageDigest
@@ -11363,6 +13200,89 @@ func ReadServerInfo(
 	return data_, err_
 }
 
+// The mutation executed by RecoverApp.
+const RecoverApp_Operation = `
+mutation RecoverApp ($input: RecoverAppInput!) {
+	recoverApp(input: $input) {
+		app {
+			... App
+		}
+		jobs {
+			... VolumeJobFields
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	waitingReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+	}
+}
+`
+
+func RecoverApp(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input muster.RecoverAppInput,
+) (data_ *RecoverAppResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RecoverApp",
+		Query:  RecoverApp_Operation,
+		Variables: &__RecoverAppInput{
+			Input: input,
+		},
+	}
+
+	data_ = &RecoverAppResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by Register.
 const Register_Operation = `
 mutation Register ($input: RegisterInput!) {
@@ -11448,6 +13368,7 @@ mutation RegisterNode ($input: RegisterNodeInput!) {
 				deadline
 				stopping
 				done
+				removes
 			}
 			labels
 			lastSeen
@@ -11881,6 +13802,7 @@ fragment Node on Node {
 		deadline
 		stopping
 		done
+		removes
 	}
 	labels
 	lastSeen
@@ -12479,6 +14401,8 @@ fragment Release on Release {
 	}
 	envNames
 	beforeDeploy
+	exclusive
+	onePerNode
 	actor
 	createdAt
 }
@@ -12742,6 +14666,62 @@ func RestartService(
 	return data_, err_
 }
 
+// The mutation executed by RestoreVolume.
+const RestoreVolume_Operation = `
+mutation RestoreVolume ($input: RestoreVolumeInput!) {
+	restoreVolume(input: $input) {
+		job {
+			... VolumeJobFields
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+	}
+}
+`
+
+func RestoreVolume(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input muster.RestoreVolumeInput,
+) (data_ *RestoreVolumeResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RestoreVolume",
+		Query:  RestoreVolume_Operation,
+		Variables: &__RestoreVolumeInput{
+			Input: input,
+		},
+	}
+
+	data_ = &RestoreVolumeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by ResumeRollout.
 const ResumeRollout_Operation = `
 mutation ResumeRollout ($id: ID!) {
@@ -12791,6 +14771,144 @@ func ResumeRollout(
 	}
 
 	data_ = &ResumeRolloutResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RetireNode.
+const RetireNode_Operation = `
+mutation RetireNode ($id: ID!) {
+	removeNode(input: {id:$id,moveReplicas:true}) {
+		node {
+			... Node
+		}
+	}
+}
+fragment Node on Node {
+	id
+	uid
+	hostname
+	addr
+	port
+	role
+	cpuCount
+	memoryMb
+	status
+	statusReason
+	statusSince
+	unhealthyBecause {
+		... Evidence
+	}
+	schedulable
+	drain {
+		since
+		deadline
+		stopping
+		done
+		removes
+	}
+	labels
+	lastSeen
+	incarnation
+	version
+	bootId
+	images
+	volumes {
+		name
+		removing
+	}
+	hostPaths
+	diskLimits
+	features
+	conditions {
+		node
+		code
+		message
+		fix
+		object
+		notice
+		since
+	}
+	subnet
+	desiredRevision
+	registeredAt
+	revision
+	allocated {
+		cpuPercent
+		memoryMb
+		instances
+	}
+	free {
+		cpuPercent
+		memoryMb
+		instances
+	}
+}
+fragment Evidence on Evidence {
+	reason
+	lastBeat
+	silence
+	missedBeats
+	clockSkew
+	exitCode
+}
+`
+
+func RetireNode(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *RetireNodeResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RetireNode",
+		Query:  RetireNode_Operation,
+		Variables: &__RetireNodeInput{
+			Id: id,
+		},
+	}
+
+	data_ = &RetireNodeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by RevealVolumeBackupKey.
+const RevealVolumeBackupKey_Operation = `
+mutation RevealVolumeBackupKey ($reason: String!) {
+	revealVolumeBackupKey(input: {reason:$reason}) {
+		key
+	}
+}
+`
+
+func RevealVolumeBackupKey(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	reason string,
+) (data_ *RevealVolumeBackupKeyResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RevealVolumeBackupKey",
+		Query:  RevealVolumeBackupKey_Operation,
+		Variables: &__RevealVolumeBackupKeyInput{
+			Reason: reason,
+		},
+	}
+
+	data_ = &RevealVolumeBackupKeyResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -13026,6 +15144,8 @@ fragment Release on Release {
 	}
 	envNames
 	beforeDeploy
+	exclusive
+	onePerNode
 	actor
 	createdAt
 }
@@ -13206,6 +15326,126 @@ func ScaleApp(
 	}
 
 	data_ = &ScaleAppResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by ScanVolumeBackups.
+const ScanVolumeBackups_Operation = `
+mutation ScanVolumeBackups ($name: String!) {
+	scanVolumeBackups(input: {name:$name}) {
+		job {
+			... VolumeJobFields
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+	}
+}
+`
+
+func ScanVolumeBackups(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *ScanVolumeBackupsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ScanVolumeBackups",
+		Query:  ScanVolumeBackups_Operation,
+		Variables: &__ScanVolumeBackupsInput{
+			Name: name,
+		},
+	}
+
+	data_ = &ScanVolumeBackupsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by ScheduleVolumeBackups.
+const ScheduleVolumeBackups_Operation = `
+mutation ScheduleVolumeBackups ($name: String!, $every: Duration!) {
+	scheduleVolumeBackups(input: {name:$name,every:$every}) {
+		record {
+			... VolumeRecordFields
+		}
+	}
+}
+fragment VolumeRecordFields on VolumeRecord {
+	name
+	app
+	every
+	attemptedAt
+	failure
+	revision
+	backups {
+		id
+		at
+		size
+	}
+	kept {
+		name
+		node
+	}
+	verification {
+		restorable
+		checked
+		backup
+		dataAt
+		at
+		took
+		reason
+	}
+}
+`
+
+func ScheduleVolumeBackups(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+	every time.Duration,
+) (data_ *ScheduleVolumeBackupsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ScheduleVolumeBackups",
+		Query:  ScheduleVolumeBackups_Operation,
+		Variables: &__ScheduleVolumeBackupsInput{
+			Name:  name,
+			Every: every,
+		},
+	}
+
+	data_ = &ScheduleVolumeBackupsResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -13422,6 +15662,42 @@ func ServiceLogsForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessag
 	}
 	dataChan_ <- wsResp
 	return nil
+}
+
+// The mutation executed by SetVolumeBackupKey.
+const SetVolumeBackupKey_Operation = `
+mutation SetVolumeBackupKey ($key: String!, $replace: Boolean!) {
+	setVolumeBackupKey(input: {key:$key,replace:$replace}) {
+		key
+	}
+}
+`
+
+func SetVolumeBackupKey(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	key string,
+	replace bool,
+) (data_ *SetVolumeBackupKeyResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "SetVolumeBackupKey",
+		Query:  SetVolumeBackupKey_Operation,
+		Variables: &__SetVolumeBackupKeyInput{
+			Key:     key,
+			Replace: replace,
+		},
+	}
+
+	data_ = &SetVolumeBackupKeyResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
 }
 
 // The mutation executed by StartApp.
@@ -14161,6 +16437,7 @@ fragment Node on Node {
 		deadline
 		stopping
 		done
+		removes
 	}
 	labels
 	lastSeen
@@ -14260,6 +16537,176 @@ func VerifyFeed(
 	}
 
 	data_ = &VerifyFeedResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The mutation executed by VerifyVolumeBackup.
+const VerifyVolumeBackup_Operation = `
+mutation VerifyVolumeBackup ($name: String!) {
+	verifyVolumeBackup(input: {name:$name}) {
+		job {
+			... VolumeJobFields
+		}
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+	}
+}
+`
+
+func VerifyVolumeBackup(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *VerifyVolumeBackupResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "VerifyVolumeBackup",
+		Query:  VerifyVolumeBackup_Operation,
+		Variables: &__VerifyVolumeBackupInput{
+			Name: name,
+		},
+	}
+
+	data_ = &VerifyVolumeBackupResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by VolumeJobByID.
+const VolumeJobByID_Operation = `
+query VolumeJobByID ($id: ID!) {
+	volumeJob(id: $id) {
+		... VolumeJobFields
+	}
+}
+fragment VolumeJobFields on VolumeJob {
+	id
+	kind
+	status
+	statusReason
+	node
+	appId
+	paused
+	createdAt
+	startedAt
+	endedAt
+	revision
+	volumes {
+		name
+		backup
+		dataAt
+		as
+		keptAs
+	}
+}
+`
+
+func VolumeJobByID(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *VolumeJobByIDResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "VolumeJobByID",
+		Query:  VolumeJobByID_Operation,
+		Variables: &__VolumeJobByIDInput{
+			Id: id,
+		},
+	}
+
+	data_ = &VolumeJobByIDResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by VolumeRecordByName.
+const VolumeRecordByName_Operation = `
+query VolumeRecordByName ($name: String!) {
+	volumeRecord(name: $name) {
+		... VolumeRecordFields
+	}
+}
+fragment VolumeRecordFields on VolumeRecord {
+	name
+	app
+	every
+	attemptedAt
+	failure
+	revision
+	backups {
+		id
+		at
+		size
+	}
+	kept {
+		name
+		node
+	}
+	verification {
+		restorable
+		checked
+		backup
+		dataAt
+		at
+		took
+		reason
+	}
+}
+`
+
+func VolumeRecordByName(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *VolumeRecordByNameResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "VolumeRecordByName",
+		Query:  VolumeRecordByName_Operation,
+		Variables: &__VolumeRecordByNameInput{
+			Name: name,
+		},
+	}
+
+	data_ = &VolumeRecordByNameResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -14418,6 +16865,7 @@ fragment Node on Node {
 		deadline
 		stopping
 		done
+		removes
 	}
 	labels
 	lastSeen
@@ -14853,6 +17301,7 @@ fragment Node on Node {
 		deadline
 		stopping
 		done
+		removes
 	}
 	labels
 	lastSeen

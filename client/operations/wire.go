@@ -14,7 +14,8 @@ import (
 var spans = map[string]bool{
 	"interval": true, "timeout": true, "pause": true, "initialDelay": true, "startPeriod": true,
 	"backoff": true, "longest": true, "window": true, "stableFor": true, "ttl": true, "drainFor": true, "drain": true,
-	"deadline": true,
+	"deadline": true, "lease": true, "every": true, "verifyEvery": true, "backupEvery": true, "backupPause": true,
+	"took": true, "paused": true,
 }
 
 // free are the fields whose keys are anybody's.
@@ -134,3 +135,30 @@ func MarshalRegisterInput(in *muster.RegisterInput) ([]byte, error) { return mar
 
 // MarshalDeployAppInput writes the settings of an app.
 func MarshalDeployAppInput(in *muster.DeployAppInput) ([]byte, error) { return marshal(in) }
+
+// MarshalVolumeJob writes a job as it came.
+func MarshalVolumeJob(o *muster.VolumeJob) ([]byte, error) { return marshal(o) }
+
+// UnmarshalVolumeJob reads a job.
+func UnmarshalVolumeJob(b []byte, o *muster.VolumeJob) error { return unmarshal(b, o) }
+
+// MarshalVolumeRecord writes the record of a volume as it came.
+func MarshalVolumeRecord(o *muster.VolumeRecord) ([]byte, error) { return marshal(o) }
+
+// UnmarshalVolumeRecord reads the record of a volume.
+func UnmarshalVolumeRecord(b []byte, o *muster.VolumeRecord) error { return unmarshal(b, o) }
+
+// MarshalBackupPolicy writes a backup policy as it came.
+func MarshalBackupPolicy(o *muster.BackupPolicy) ([]byte, error) { return marshal(o) }
+
+// UnmarshalBackupPolicy reads a backup policy.
+func UnmarshalBackupPolicy(b []byte, o *muster.BackupPolicy) error { return unmarshal(b, o) }
+
+// MarshalVerification writes the result of a test restore as it came.
+func MarshalVerification(o *muster.Verification) ([]byte, error) { return marshal(o) }
+
+// UnmarshalVerification reads the result of a test restore.
+func UnmarshalVerification(b []byte, o *muster.Verification) error { return unmarshal(b, o) }
+
+// Marshal writes any value of package muster with its durations as text, as the API has them.
+func Marshal(value any) ([]byte, error) { return marshal(value) }

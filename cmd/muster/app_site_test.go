@@ -19,32 +19,45 @@ import (
 	"github.com/muster-cloud/muster/client"
 )
 
-// wholeApps is the flag with which `make proof ONLY=rollouts` runs the tests of apps.
+// wholeApps is the flag with which `make proof` runs the tests of apps.
 const wholeApps = "apps.whole"
 
 // appRounds returns how many updates a test makes, and how many requests it sends at least.
 func appRounds() (updates, requests int) {
-	if flag.Lookup(wholeApps).Value.String() == "true" {
+	if isWhole() {
 		return 20, 100_000
 	}
 	return 1, 200
 }
+
+func isWhole() bool { return flag.Lookup(wholeApps).Value.String() == "true" }
 
 const appPassword = "hunter2-hunter2"
 
 // appSite is a server with light hosts, on which the app prod/web runs testdata/slowapp.
 type appSite struct{ *hosts }
 
-func newAppSite(t *testing.T, lights int) *appSite {
+func newAppSite(t *testing.T, lights int, options ...string) *appSite {
 	t.Helper()
-	s := &appSite{newHostServerFor(t, lights)}
+	s := &appSite{newHostServerFor(t, lights, options...)}
 	s.startLight()
+	return s.joined()
+}
+
+// joined waits for the nodes.
+func (s *appSite) joined() *appSite {
+	t := s.t
 	for _, n := range s.nodes() {
 		s.await(n, 1)
 	}
 	t.Cleanup(func() { // before its instances are terminated, which it would replace
-		if _, err := s.api.RemoveApp(context.Background(), "prod/web"); err != nil {
-			t.Error(err)
+		for o, err := range s.api.AllApps(context.Background(), nil) {
+			if err == nil {
+				_, err = s.api.RemoveApp(context.Background(), o.ID)
+			}
+			if err != nil {
+				t.Error(err)
+			}
 		}
 	})
 	return s

@@ -94,6 +94,7 @@ type ComplexityRoot struct {
 	}
 
 	App struct {
+		BackupPolicy    func(childComplexity int) int
 		CreatedAt       func(childComplexity int) int
 		CurrentRelease  func(childComplexity int) int
 		Desired         func(childComplexity int) int
@@ -113,6 +114,7 @@ type ComplexityRoot struct {
 		StatusReason    func(childComplexity int) int
 		TargetRelease   func(childComplexity int) int
 		UpdatedReplicas func(childComplexity int) int
+		VolumeRecords   func(childComplexity int) int
 		WaitingReplicas func(childComplexity int) int
 	}
 
@@ -166,6 +168,7 @@ type ComplexityRoot struct {
 		ID           func(childComplexity int) int
 		Idle         func(childComplexity int) int
 		ImageDigest  func(childComplexity int) int
+		Lease        func(childComplexity int) int
 		Machine      func(childComplexity int) int
 		MemLimitMB   func(childComplexity int) int
 		Name         func(childComplexity int) int
@@ -179,6 +182,7 @@ type ComplexityRoot struct {
 		Instances       func(childComplexity int) int
 		RemoveVolumes   func(childComplexity int) int
 		Subnet          func(childComplexity int) int
+		VolumeTasks     func(childComplexity int) int
 	}
 
 	AuditConnection struct {
@@ -203,6 +207,11 @@ type ComplexityRoot struct {
 		Target  func(childComplexity int) int
 	}
 
+	BackUpVolumePayload struct {
+		Job      func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	Backup struct {
 		At       func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -210,11 +219,26 @@ type ComplexityRoot struct {
 		Target   func(childComplexity int) int
 	}
 
+	BackupPolicy struct {
+		After       func(childComplexity int) int
+		Before      func(childComplexity int) int
+		Every       func(childComplexity int) int
+		Keep        func(childComplexity int) int
+		KeepDays    func(childComplexity int) int
+		Pause       func(childComplexity int) int
+		VerifyEvery func(childComplexity int) int
+	}
+
 	Brake struct {
 		Reason func(childComplexity int) int
 		Since  func(childComplexity int) int
 		Status func(childComplexity int) int
 		Until  func(childComplexity int) int
+	}
+
+	CancelVolumeJobPayload struct {
+		Job      func(childComplexity int) int
+		Revision func(childComplexity int) int
 	}
 
 	Capacity struct {
@@ -369,6 +393,7 @@ type ComplexityRoot struct {
 	Drain struct {
 		Deadline func(childComplexity int) int
 		Done     func(childComplexity int) int
+		Removes  func(childComplexity int) int
 		Since    func(childComplexity int) int
 		Stopping func(childComplexity int) int
 	}
@@ -579,6 +604,15 @@ type ComplexityRoot struct {
 		Type       func(childComplexity int) int
 	}
 
+	JobVolume struct {
+		As        func(childComplexity int) int
+		Backup    func(childComplexity int) int
+		DataAt    func(childComplexity int) int
+		KeptAs    func(childComplexity int) int
+		Name      func(childComplexity int) int
+		Temporary func(childComplexity int) int
+	}
+
 	JoinNodePayload struct {
 		CA          func(childComplexity int) int
 		Certificate func(childComplexity int) int
@@ -596,6 +630,11 @@ type ComplexityRoot struct {
 		Role      func(childComplexity int) int
 		Used      func(childComplexity int) int
 		Uses      func(childComplexity int) int
+	}
+
+	KeptVolume struct {
+		Name func(childComplexity int) int
+		Node func(childComplexity int) int
 	}
 
 	KeyScope struct {
@@ -648,9 +687,20 @@ type ComplexityRoot struct {
 		Revision func(childComplexity int) int
 	}
 
+	Move struct {
+		Action   func(childComplexity int) int
+		App      func(childComplexity int) int
+		Instance func(childComplexity int) int
+		Name     func(childComplexity int) int
+		Node     func(childComplexity int) int
+		Reason   func(childComplexity int) int
+	}
+
 	Mutation struct {
 		AdoptInstance              func(childComplexity int, input AdoptInstanceInput) int
 		AnswerAgentRequest         func(childComplexity int, input muster.AgentAnswerInput) int
+		BackUpVolume               func(childComplexity int, input BackUpVolumeInput) int
+		CancelVolumeJob            func(childComplexity int, input CancelVolumeJobInput) int
 		CordonNode                 func(childComplexity int, input CordonNodeInput) int
 		CreateAccessKey            func(childComplexity int, input muster.CreateAccessKeyInput) int
 		CreateJoinToken            func(childComplexity int, input muster.CreateJoinTokenInput) int
@@ -669,6 +719,7 @@ type ComplexityRoot struct {
 		LogoutRegistry             func(childComplexity int, input LogoutRegistryInput) int
 		PauseRollout               func(childComplexity int, input PauseRolloutInput) int
 		PullImage                  func(childComplexity int, input muster.PullImageInput) int
+		RecoverApp                 func(childComplexity int, input muster.RecoverAppInput) int
 		Register                   func(childComplexity int, input muster.RegisterInput) int
 		RegisterNode               func(childComplexity int, input muster.RegisterNodeInput) int
 		RegisterService            func(childComplexity int, input muster.RegisterServiceInput) int
@@ -684,13 +735,18 @@ type ComplexityRoot struct {
 		RestartApp                 func(childComplexity int, input muster.RestartAppInput) int
 		RestartInstance            func(childComplexity int, input RestartInstanceInput) int
 		RestartService             func(childComplexity int, input RestartServiceInput) int
+		RestoreVolume              func(childComplexity int, input muster.RestoreVolumeInput) int
 		ResumeRollout              func(childComplexity int, input ResumeRolloutInput) int
+		RevealVolumeBackupKey      func(childComplexity int, input RevealVolumeBackupKeyInput) int
 		RevokeAccessKey            func(childComplexity int, input RevokeAccessKeyInput) int
 		RevokeJoinToken            func(childComplexity int, input RevokeJoinTokenInput) int
 		RollbackApp                func(childComplexity int, input muster.RollbackAppInput) int
 		RotateAccessKey            func(childComplexity int, input RotateAccessKeyInput) int
 		RotateCertificateAuthority func(childComplexity int, input RotateCertificateAuthorityInput) int
 		ScaleApp                   func(childComplexity int, input muster.ScaleAppInput) int
+		ScanVolumeBackups          func(childComplexity int, input ScanVolumeBackupsInput) int
+		ScheduleVolumeBackups      func(childComplexity int, input ScheduleVolumeBackupsInput) int
+		SetVolumeBackupKey         func(childComplexity int, input SetVolumeBackupKeyInput) int
 		StartApp                   func(childComplexity int, input StartAppInput) int
 		StartInstance              func(childComplexity int, input StartInstanceInput) int
 		StartService               func(childComplexity int, input StartServiceInput) int
@@ -700,6 +756,7 @@ type ComplexityRoot struct {
 		TerminateInstance          func(childComplexity int, input TerminateInstanceInput) int
 		UncordonNode               func(childComplexity int, input UncordonNodeInput) int
 		VerifyFeed                 func(childComplexity int, input VerifyFeedInput) int
+		VerifyVolumeBackup         func(childComplexity int, input VerifyVolumeBackupInput) int
 	}
 
 	Node struct {
@@ -857,14 +914,25 @@ type ComplexityRoot struct {
 		PeerChanges            func(childComplexity int, uid string, incarnation int64, since string) int
 		Peers                  func(childComplexity int, uid string, incarnation int64) int
 		PlanApp                func(childComplexity int, input muster.DeployAppInput) int
+		PlanDrain              func(childComplexity int, id string) int
 		Registrations          func(childComplexity int, cluster *string, protocol *string, service *string, address *string, preferred *bool) int
 		RegistryLogins         func(childComplexity int) int
 		ServerInfo             func(childComplexity int) int
 		Service                func(childComplexity int, id string) int
 		Services               func(childComplexity int, filter *muster.ServiceFilter, first *int, after *string) int
 		StoredLayers           func(childComplexity int, digests []string) int
+		VolumeJob              func(childComplexity int, id string) int
+		VolumeJobs             func(childComplexity int, first *int, after *string) int
+		VolumeRecord           func(childComplexity int, name string) int
+		VolumeRecords          func(childComplexity int, first *int, after *string) int
 		Volumes                func(childComplexity int, nodeID *string, first *int, after *string) int
 		Whoami                 func(childComplexity int) int
+	}
+
+	RecoverAppPayload struct {
+		App      func(childComplexity int) int
+		Jobs     func(childComplexity int) int
+		Revision func(childComplexity int) int
 	}
 
 	Refusal struct {
@@ -957,9 +1025,11 @@ type ComplexityRoot struct {
 		BeforeDeploy func(childComplexity int) int
 		CreatedAt    func(childComplexity int) int
 		EnvNames     func(childComplexity int) int
+		Exclusive    func(childComplexity int) int
 		ID           func(childComplexity int) int
 		ImageDigest  func(childComplexity int) int
 		Number       func(childComplexity int) int
+		OnePerNode   func(childComplexity int) int
 		Output       func(childComplexity int) int
 		RestartOf    func(childComplexity int) int
 		Spec         func(childComplexity int) int
@@ -1071,8 +1141,18 @@ type ComplexityRoot struct {
 		Service  func(childComplexity int) int
 	}
 
+	RestoreVolumePayload struct {
+		Job      func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	ResumeRolloutPayload struct {
 		App      func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
+	RevealVolumeBackupKeyPayload struct {
+		Key      func(childComplexity int) int
 		Revision func(childComplexity int) int
 	}
 
@@ -1112,6 +1192,16 @@ type ComplexityRoot struct {
 
 	ScaleAppPayload struct {
 		App      func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
+	ScanVolumeBackupsPayload struct {
+		Job      func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
+	ScheduleVolumeBackupsPayload struct {
+		Record   func(childComplexity int) int
 		Revision func(childComplexity int) int
 	}
 
@@ -1228,6 +1318,11 @@ type ComplexityRoot struct {
 		Node   func(childComplexity int) int
 	}
 
+	SetVolumeBackupKeyPayload struct {
+		Key      func(childComplexity int) int
+		Revision func(childComplexity int) int
+	}
+
 	StartAppPayload struct {
 		App      func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -1301,8 +1396,23 @@ type ComplexityRoot struct {
 		MemoryPeakMB func(childComplexity int) int
 	}
 
+	Verification struct {
+		At         func(childComplexity int) int
+		Backup     func(childComplexity int) int
+		Checked    func(childComplexity int) int
+		DataAt     func(childComplexity int) int
+		Reason     func(childComplexity int) int
+		Restorable func(childComplexity int) int
+		Took       func(childComplexity int) int
+	}
+
 	VerifyFeedPayload struct {
 		Findings func(childComplexity int) int
+	}
+
+	VerifyVolumeBackupPayload struct {
+		Job      func(childComplexity int) int
+		Revision func(childComplexity int) int
 	}
 
 	Volume struct {
@@ -1310,6 +1420,12 @@ type ComplexityRoot struct {
 		Name      func(childComplexity int) int
 		Node      func(childComplexity int) int
 		Removing  func(childComplexity int) int
+	}
+
+	VolumeBackup struct {
+		At   func(childComplexity int) int
+		ID   func(childComplexity int) int
+		Size func(childComplexity int) int
 	}
 
 	VolumeConnection struct {
@@ -1323,11 +1439,71 @@ type ComplexityRoot struct {
 		Node   func(childComplexity int) int
 	}
 
+	VolumeJob struct {
+		AppID        func(childComplexity int) int
+		CreatedAt    func(childComplexity int) int
+		EndedAt      func(childComplexity int) int
+		ID           func(childComplexity int) int
+		Kind         func(childComplexity int) int
+		Node         func(childComplexity int) int
+		Paused       func(childComplexity int) int
+		Revision     func(childComplexity int) int
+		StartedAt    func(childComplexity int) int
+		Status       func(childComplexity int) int
+		StatusReason func(childComplexity int) int
+		Volumes      func(childComplexity int) int
+	}
+
+	VolumeJobConnection struct {
+		Edges      func(childComplexity int) int
+		PageInfo   func(childComplexity int) int
+		TotalCount func(childComplexity int) int
+	}
+
+	VolumeJobEdge struct {
+		Cursor func(childComplexity int) int
+		Node   func(childComplexity int) int
+	}
+
 	VolumeMount struct {
 		HostPath func(childComplexity int) int
 		Name     func(childComplexity int) int
 		Path     func(childComplexity int) int
 		ReadOnly func(childComplexity int) int
+	}
+
+	VolumeRecord struct {
+		App          func(childComplexity int) int
+		AttemptedAt  func(childComplexity int) int
+		Backups      func(childComplexity int) int
+		Every        func(childComplexity int) int
+		Failure      func(childComplexity int) int
+		Kept         func(childComplexity int) int
+		Name         func(childComplexity int) int
+		Revision     func(childComplexity int) int
+		Verification func(childComplexity int) int
+	}
+
+	VolumeRecordConnection struct {
+		Edges      func(childComplexity int) int
+		PageInfo   func(childComplexity int) int
+		TotalCount func(childComplexity int) int
+	}
+
+	VolumeRecordEdge struct {
+		Cursor func(childComplexity int) int
+		Node   func(childComplexity int) int
+	}
+
+	VolumeTask struct {
+		Job     func(childComplexity int) int
+		Key     func(childComplexity int) int
+		Kind    func(childComplexity int) int
+		Now     func(childComplexity int) int
+		Policy  func(childComplexity int) int
+		Retain  func(childComplexity int) int
+		Service func(childComplexity int) int
+		Volumes func(childComplexity int) int
 	}
 }
 
@@ -1341,6 +1517,8 @@ type AccessKeyResolver interface {
 	LastUsedAt(ctx context.Context, obj *muster.AccessKey) (*time.Time, error)
 }
 type AppResolver interface {
+	BackupPolicy(ctx context.Context, obj *muster.App) (*muster.BackupPolicy, error)
+	VolumeRecords(ctx context.Context, obj *muster.App) ([]*muster.VolumeRecord, error)
 	Releases(ctx context.Context, obj *muster.App) ([]*muster.Release, error)
 	Services(ctx context.Context, obj *muster.App) ([]*muster.Service, error)
 }
@@ -1381,6 +1559,15 @@ type MutationResolver interface {
 	PullImage(ctx context.Context, input muster.PullImageInput) (*PullImagePayload, error)
 	LoginRegistry(ctx context.Context, input muster.RegistryLogin) (*LoginRegistryPayload, error)
 	LogoutRegistry(ctx context.Context, input LogoutRegistryInput) (*LogoutRegistryPayload, error)
+	BackUpVolume(ctx context.Context, input BackUpVolumeInput) (*BackUpVolumePayload, error)
+	RestoreVolume(ctx context.Context, input muster.RestoreVolumeInput) (*RestoreVolumePayload, error)
+	VerifyVolumeBackup(ctx context.Context, input VerifyVolumeBackupInput) (*VerifyVolumeBackupPayload, error)
+	ScanVolumeBackups(ctx context.Context, input ScanVolumeBackupsInput) (*ScanVolumeBackupsPayload, error)
+	CancelVolumeJob(ctx context.Context, input CancelVolumeJobInput) (*CancelVolumeJobPayload, error)
+	ScheduleVolumeBackups(ctx context.Context, input ScheduleVolumeBackupsInput) (*ScheduleVolumeBackupsPayload, error)
+	RecoverApp(ctx context.Context, input muster.RecoverAppInput) (*RecoverAppPayload, error)
+	SetVolumeBackupKey(ctx context.Context, input SetVolumeBackupKeyInput) (*SetVolumeBackupKeyPayload, error)
+	RevealVolumeBackupKey(ctx context.Context, input RevealVolumeBackupKeyInput) (*RevealVolumeBackupKeyPayload, error)
 	RemoveVolume(ctx context.Context, input muster.RemoveVolumeInput) (*RemoveVolumePayload, error)
 	DeployService(ctx context.Context, input muster.DeployServiceInput) (*DeployServicePayload, error)
 	RegisterService(ctx context.Context, input muster.RegisterServiceInput) (*RegisterServicePayload, error)
@@ -1446,6 +1633,11 @@ type QueryResolver interface {
 	Apps(ctx context.Context, filter *muster.AppFilter, first *int, after *string) (*muster.AppConnection, error)
 	PlanApp(ctx context.Context, input muster.DeployAppInput) (*muster.AppPlan, error)
 	Registrations(ctx context.Context, cluster *string, protocol *string, service *string, address *string, preferred *bool) (*muster.Registrations, error)
+	PlanDrain(ctx context.Context, id string) ([]*muster.Move, error)
+	VolumeRecord(ctx context.Context, name string) (*muster.VolumeRecord, error)
+	VolumeRecords(ctx context.Context, first *int, after *string) (*muster.VolumeRecordConnection, error)
+	VolumeJob(ctx context.Context, id string) (*muster.VolumeJob, error)
+	VolumeJobs(ctx context.Context, first *int, after *string) (*muster.VolumeJobConnection, error)
 	Volumes(ctx context.Context, nodeID *string, first *int, after *string) (*muster.VolumeConnection, error)
 	Changes(ctx context.Context, since *muster.Cursor, objectID *string, first *int) (*muster.ChangeConnection, error)
 	ServerInfo(ctx context.Context) (*muster.ServerInfo, error)
@@ -1676,6 +1868,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.AnswerAgentRequestPayload.Wanted(childComplexity), true
 
+	case "App.backupPolicy":
+		if e.ComplexityRoot.App.BackupPolicy == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.BackupPolicy(childComplexity), true
 	case "App.createdAt":
 		if e.ComplexityRoot.App.CreatedAt == nil {
 			break
@@ -1790,6 +1988,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.App.UpdatedReplicas(childComplexity), true
+	case "App.volumeRecords":
+		if e.ComplexityRoot.App.VolumeRecords == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.VolumeRecords(childComplexity), true
 	case "App.waitingReplicas":
 		if e.ComplexityRoot.App.WaitingReplicas == nil {
 			break
@@ -2023,6 +2227,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Assignment.ImageDigest(childComplexity), true
+	case "Assignment.lease":
+		if e.ComplexityRoot.Assignment.Lease == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Assignment.Lease(childComplexity), true
 	case "Assignment.machine":
 		if e.ComplexityRoot.Assignment.Machine == nil {
 			break
@@ -2084,6 +2294,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Assignments.Subnet(childComplexity), true
+	case "Assignments.volumeTasks":
+		if e.ComplexityRoot.Assignments.VolumeTasks == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Assignments.VolumeTasks(childComplexity), true
 
 	case "AuditConnection.edges":
 		if e.ComplexityRoot.AuditConnection.Edges == nil {
@@ -2166,6 +2382,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.AuditEntry.Target(childComplexity), true
 
+	case "BackUpVolumePayload.job":
+		if e.ComplexityRoot.BackUpVolumePayload.Job == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackUpVolumePayload.Job(childComplexity), true
+	case "BackUpVolumePayload.revision":
+		if e.ComplexityRoot.BackUpVolumePayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackUpVolumePayload.Revision(childComplexity), true
+
 	case "Backup.at":
 		if e.ComplexityRoot.Backup.At == nil {
 			break
@@ -2191,6 +2420,49 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.Backup.Target(childComplexity), true
 
+	case "BackupPolicy.after":
+		if e.ComplexityRoot.BackupPolicy.After == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackupPolicy.After(childComplexity), true
+	case "BackupPolicy.before":
+		if e.ComplexityRoot.BackupPolicy.Before == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackupPolicy.Before(childComplexity), true
+	case "BackupPolicy.every":
+		if e.ComplexityRoot.BackupPolicy.Every == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackupPolicy.Every(childComplexity), true
+	case "BackupPolicy.keep":
+		if e.ComplexityRoot.BackupPolicy.Keep == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackupPolicy.Keep(childComplexity), true
+	case "BackupPolicy.keepDays":
+		if e.ComplexityRoot.BackupPolicy.KeepDays == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackupPolicy.KeepDays(childComplexity), true
+	case "BackupPolicy.pause":
+		if e.ComplexityRoot.BackupPolicy.Pause == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackupPolicy.Pause(childComplexity), true
+	case "BackupPolicy.verifyEvery":
+		if e.ComplexityRoot.BackupPolicy.VerifyEvery == nil {
+			break
+		}
+
+		return e.ComplexityRoot.BackupPolicy.VerifyEvery(childComplexity), true
+
 	case "Brake.reason":
 		if e.ComplexityRoot.Brake.Reason == nil {
 			break
@@ -2215,6 +2487,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Brake.Until(childComplexity), true
+
+	case "CancelVolumeJobPayload.job":
+		if e.ComplexityRoot.CancelVolumeJobPayload.Job == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CancelVolumeJobPayload.Job(childComplexity), true
+	case "CancelVolumeJobPayload.revision":
+		if e.ComplexityRoot.CancelVolumeJobPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CancelVolumeJobPayload.Revision(childComplexity), true
 
 	case "Capacity.cpuPercent":
 		if e.ComplexityRoot.Capacity.CPUPercent == nil {
@@ -2816,6 +3101,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Drain.Done(childComplexity), true
+	case "Drain.removes":
+		if e.ComplexityRoot.Drain.Removes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Drain.Removes(childComplexity), true
 	case "Drain.since":
 		if e.ComplexityRoot.Drain.Since == nil {
 			break
@@ -3718,6 +4009,43 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.InstanceTypeInfo.Type(childComplexity), true
 
+	case "JobVolume.as":
+		if e.ComplexityRoot.JobVolume.As == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobVolume.As(childComplexity), true
+	case "JobVolume.backup":
+		if e.ComplexityRoot.JobVolume.Backup == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobVolume.Backup(childComplexity), true
+	case "JobVolume.dataAt":
+		if e.ComplexityRoot.JobVolume.DataAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobVolume.DataAt(childComplexity), true
+	case "JobVolume.keptAs":
+		if e.ComplexityRoot.JobVolume.KeptAs == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobVolume.KeptAs(childComplexity), true
+	case "JobVolume.name":
+		if e.ComplexityRoot.JobVolume.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobVolume.Name(childComplexity), true
+	case "JobVolume.temporary":
+		if e.ComplexityRoot.JobVolume.Temporary == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobVolume.Temporary(childComplexity), true
+
 	case "JoinNodePayload.ca":
 		if e.ComplexityRoot.JoinNodePayload.CA == nil {
 			break
@@ -3797,6 +4125,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.JoinToken.Uses(childComplexity), true
+
+	case "KeptVolume.name":
+		if e.ComplexityRoot.KeptVolume.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.KeptVolume.Name(childComplexity), true
+	case "KeptVolume.node":
+		if e.ComplexityRoot.KeptVolume.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.KeptVolume.Node(childComplexity), true
 
 	case "KeyScope.clusters":
 		if e.ComplexityRoot.KeyScope.Clusters == nil {
@@ -3962,6 +4303,43 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.LogoutRegistryPayload.Revision(childComplexity), true
 
+	case "Move.action":
+		if e.ComplexityRoot.Move.Action == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Move.Action(childComplexity), true
+	case "Move.app":
+		if e.ComplexityRoot.Move.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Move.App(childComplexity), true
+	case "Move.instance":
+		if e.ComplexityRoot.Move.Instance == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Move.Instance(childComplexity), true
+	case "Move.name":
+		if e.ComplexityRoot.Move.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Move.Name(childComplexity), true
+	case "Move.node":
+		if e.ComplexityRoot.Move.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Move.Node(childComplexity), true
+	case "Move.reason":
+		if e.ComplexityRoot.Move.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Move.Reason(childComplexity), true
+
 	case "Mutation.adoptInstance":
 		if e.ComplexityRoot.Mutation.AdoptInstance == nil {
 			break
@@ -3984,6 +4362,28 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.AnswerAgentRequest(childComplexity, args["input"].(muster.AgentAnswerInput)), true
+	case "Mutation.backUpVolume":
+		if e.ComplexityRoot.Mutation.BackUpVolume == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_backUpVolume_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.BackUpVolume(childComplexity, args["input"].(BackUpVolumeInput)), true
+	case "Mutation.cancelVolumeJob":
+		if e.ComplexityRoot.Mutation.CancelVolumeJob == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_cancelVolumeJob_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.CancelVolumeJob(childComplexity, args["input"].(CancelVolumeJobInput)), true
 	case "Mutation.cordonNode":
 		if e.ComplexityRoot.Mutation.CordonNode == nil {
 			break
@@ -4182,6 +4582,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.PullImage(childComplexity, args["input"].(muster.PullImageInput)), true
+	case "Mutation.recoverApp":
+		if e.ComplexityRoot.Mutation.RecoverApp == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_recoverApp_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RecoverApp(childComplexity, args["input"].(muster.RecoverAppInput)), true
 	case "Mutation.register":
 		if e.ComplexityRoot.Mutation.Register == nil {
 			break
@@ -4347,6 +4758,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RestartService(childComplexity, args["input"].(RestartServiceInput)), true
+	case "Mutation.restoreVolume":
+		if e.ComplexityRoot.Mutation.RestoreVolume == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_restoreVolume_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RestoreVolume(childComplexity, args["input"].(muster.RestoreVolumeInput)), true
 	case "Mutation.resumeRollout":
 		if e.ComplexityRoot.Mutation.ResumeRollout == nil {
 			break
@@ -4358,6 +4780,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.ResumeRollout(childComplexity, args["input"].(ResumeRolloutInput)), true
+	case "Mutation.revealVolumeBackupKey":
+		if e.ComplexityRoot.Mutation.RevealVolumeBackupKey == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_revealVolumeBackupKey_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RevealVolumeBackupKey(childComplexity, args["input"].(RevealVolumeBackupKeyInput)), true
 	case "Mutation.revokeAccessKey":
 		if e.ComplexityRoot.Mutation.RevokeAccessKey == nil {
 			break
@@ -4424,6 +4857,39 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.ScaleApp(childComplexity, args["input"].(muster.ScaleAppInput)), true
+	case "Mutation.scanVolumeBackups":
+		if e.ComplexityRoot.Mutation.ScanVolumeBackups == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_scanVolumeBackups_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.ScanVolumeBackups(childComplexity, args["input"].(ScanVolumeBackupsInput)), true
+	case "Mutation.scheduleVolumeBackups":
+		if e.ComplexityRoot.Mutation.ScheduleVolumeBackups == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_scheduleVolumeBackups_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.ScheduleVolumeBackups(childComplexity, args["input"].(ScheduleVolumeBackupsInput)), true
+	case "Mutation.setVolumeBackupKey":
+		if e.ComplexityRoot.Mutation.SetVolumeBackupKey == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_setVolumeBackupKey_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.SetVolumeBackupKey(childComplexity, args["input"].(SetVolumeBackupKeyInput)), true
 	case "Mutation.startApp":
 		if e.ComplexityRoot.Mutation.StartApp == nil {
 			break
@@ -4523,6 +4989,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.VerifyFeed(childComplexity, args["input"].(VerifyFeedInput)), true
+	case "Mutation.verifyVolumeBackup":
+		if e.ComplexityRoot.Mutation.VerifyVolumeBackup == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_verifyVolumeBackup_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.VerifyVolumeBackup(childComplexity, args["input"].(VerifyVolumeBackupInput)), true
 
 	case "Node.addr":
 		if e.ComplexityRoot.Node.Addr == nil {
@@ -5301,6 +5778,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.PlanApp(childComplexity, args["input"].(muster.DeployAppInput)), true
+	case "Query.planDrain":
+		if e.ComplexityRoot.Query.PlanDrain == nil {
+			break
+		}
+
+		args, err := ec.field_Query_planDrain_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.PlanDrain(childComplexity, args["id"].(string)), true
 	case "Query.registrations":
 		if e.ComplexityRoot.Query.Registrations == nil {
 			break
@@ -5357,6 +5845,50 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.StoredLayers(childComplexity, args["digests"].([]string)), true
+	case "Query.volumeJob":
+		if e.ComplexityRoot.Query.VolumeJob == nil {
+			break
+		}
+
+		args, err := ec.field_Query_volumeJob_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.VolumeJob(childComplexity, args["id"].(string)), true
+	case "Query.volumeJobs":
+		if e.ComplexityRoot.Query.VolumeJobs == nil {
+			break
+		}
+
+		args, err := ec.field_Query_volumeJobs_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.VolumeJobs(childComplexity, args["first"].(*int), args["after"].(*string)), true
+	case "Query.volumeRecord":
+		if e.ComplexityRoot.Query.VolumeRecord == nil {
+			break
+		}
+
+		args, err := ec.field_Query_volumeRecord_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.VolumeRecord(childComplexity, args["name"].(string)), true
+	case "Query.volumeRecords":
+		if e.ComplexityRoot.Query.VolumeRecords == nil {
+			break
+		}
+
+		args, err := ec.field_Query_volumeRecords_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.VolumeRecords(childComplexity, args["first"].(*int), args["after"].(*string)), true
 	case "Query.volumes":
 		if e.ComplexityRoot.Query.Volumes == nil {
 			break
@@ -5374,6 +5906,25 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Whoami(childComplexity), true
+
+	case "RecoverAppPayload.app":
+		if e.ComplexityRoot.RecoverAppPayload.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RecoverAppPayload.App(childComplexity), true
+	case "RecoverAppPayload.jobs":
+		if e.ComplexityRoot.RecoverAppPayload.Jobs == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RecoverAppPayload.Jobs(childComplexity), true
+	case "RecoverAppPayload.revision":
+		if e.ComplexityRoot.RecoverAppPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RecoverAppPayload.Revision(childComplexity), true
 
 	case "Refusal.have":
 		if e.ComplexityRoot.Refusal.Have == nil {
@@ -5756,6 +6307,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Release.EnvNames(childComplexity), true
+	case "Release.exclusive":
+		if e.ComplexityRoot.Release.Exclusive == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.Exclusive(childComplexity), true
 	case "Release.id":
 		if e.ComplexityRoot.Release.ID == nil {
 			break
@@ -5774,6 +6331,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Release.Number(childComplexity), true
+	case "Release.onePerNode":
+		if e.ComplexityRoot.Release.OnePerNode == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.OnePerNode(childComplexity), true
 	case "Release.output":
 		if e.ComplexityRoot.Release.Output == nil {
 			break
@@ -6174,6 +6737,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RestartServicePayload.Service(childComplexity), true
 
+	case "RestoreVolumePayload.job":
+		if e.ComplexityRoot.RestoreVolumePayload.Job == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RestoreVolumePayload.Job(childComplexity), true
+	case "RestoreVolumePayload.revision":
+		if e.ComplexityRoot.RestoreVolumePayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RestoreVolumePayload.Revision(childComplexity), true
+
 	case "ResumeRolloutPayload.app":
 		if e.ComplexityRoot.ResumeRolloutPayload.App == nil {
 			break
@@ -6186,6 +6762,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ResumeRolloutPayload.Revision(childComplexity), true
+
+	case "RevealVolumeBackupKeyPayload.key":
+		if e.ComplexityRoot.RevealVolumeBackupKeyPayload.Key == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RevealVolumeBackupKeyPayload.Key(childComplexity), true
+	case "RevealVolumeBackupKeyPayload.revision":
+		if e.ComplexityRoot.RevealVolumeBackupKeyPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RevealVolumeBackupKeyPayload.Revision(childComplexity), true
 
 	case "RevokeAccessKeyPayload.accessKey":
 		if e.ComplexityRoot.RevokeAccessKeyPayload.AccessKey == nil {
@@ -6301,6 +6890,32 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ScaleAppPayload.Revision(childComplexity), true
+
+	case "ScanVolumeBackupsPayload.job":
+		if e.ComplexityRoot.ScanVolumeBackupsPayload.Job == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ScanVolumeBackupsPayload.Job(childComplexity), true
+	case "ScanVolumeBackupsPayload.revision":
+		if e.ComplexityRoot.ScanVolumeBackupsPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ScanVolumeBackupsPayload.Revision(childComplexity), true
+
+	case "ScheduleVolumeBackupsPayload.record":
+		if e.ComplexityRoot.ScheduleVolumeBackupsPayload.Record == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ScheduleVolumeBackupsPayload.Record(childComplexity), true
+	case "ScheduleVolumeBackupsPayload.revision":
+		if e.ComplexityRoot.ScheduleVolumeBackupsPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ScheduleVolumeBackupsPayload.Revision(childComplexity), true
 
 	case "ServerInfo.clusterShortId":
 		if e.ComplexityRoot.ServerInfo.ClusterShortID == nil {
@@ -6883,6 +7498,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.ServiceEdge.Node(childComplexity), true
 
+	case "SetVolumeBackupKeyPayload.key":
+		if e.ComplexityRoot.SetVolumeBackupKeyPayload.Key == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SetVolumeBackupKeyPayload.Key(childComplexity), true
+	case "SetVolumeBackupKeyPayload.revision":
+		if e.ComplexityRoot.SetVolumeBackupKeyPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.SetVolumeBackupKeyPayload.Revision(childComplexity), true
+
 	case "StartAppPayload.app":
 		if e.ComplexityRoot.StartAppPayload.App == nil {
 			break
@@ -7162,12 +7790,68 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.Usage.MemoryPeakMB(childComplexity), true
 
+	case "Verification.at":
+		if e.ComplexityRoot.Verification.At == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Verification.At(childComplexity), true
+	case "Verification.backup":
+		if e.ComplexityRoot.Verification.Backup == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Verification.Backup(childComplexity), true
+	case "Verification.checked":
+		if e.ComplexityRoot.Verification.Checked == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Verification.Checked(childComplexity), true
+	case "Verification.dataAt":
+		if e.ComplexityRoot.Verification.DataAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Verification.DataAt(childComplexity), true
+	case "Verification.reason":
+		if e.ComplexityRoot.Verification.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Verification.Reason(childComplexity), true
+	case "Verification.restorable":
+		if e.ComplexityRoot.Verification.Restorable == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Verification.Restorable(childComplexity), true
+	case "Verification.took":
+		if e.ComplexityRoot.Verification.Took == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Verification.Took(childComplexity), true
+
 	case "VerifyFeedPayload.findings":
 		if e.ComplexityRoot.VerifyFeedPayload.Findings == nil {
 			break
 		}
 
 		return e.ComplexityRoot.VerifyFeedPayload.Findings(childComplexity), true
+
+	case "VerifyVolumeBackupPayload.job":
+		if e.ComplexityRoot.VerifyVolumeBackupPayload.Job == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VerifyVolumeBackupPayload.Job(childComplexity), true
+	case "VerifyVolumeBackupPayload.revision":
+		if e.ComplexityRoot.VerifyVolumeBackupPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VerifyVolumeBackupPayload.Revision(childComplexity), true
 
 	case "Volume.instances":
 		if e.ComplexityRoot.Volume.Instances == nil {
@@ -7193,6 +7877,25 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Volume.Removing(childComplexity), true
+
+	case "VolumeBackup.at":
+		if e.ComplexityRoot.VolumeBackup.At == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeBackup.At(childComplexity), true
+	case "VolumeBackup.id":
+		if e.ComplexityRoot.VolumeBackup.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeBackup.ID(childComplexity), true
+	case "VolumeBackup.size":
+		if e.ComplexityRoot.VolumeBackup.Size == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeBackup.Size(childComplexity), true
 
 	case "VolumeConnection.edges":
 		if e.ComplexityRoot.VolumeConnection.Edges == nil {
@@ -7226,6 +7929,111 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.VolumeEdge.Node(childComplexity), true
 
+	case "VolumeJob.appId":
+		if e.ComplexityRoot.VolumeJob.AppID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJob.AppID(childComplexity), true
+	case "VolumeJob.createdAt":
+		if e.ComplexityRoot.VolumeJob.CreatedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJob.CreatedAt(childComplexity), true
+	case "VolumeJob.endedAt":
+		if e.ComplexityRoot.VolumeJob.EndedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJob.EndedAt(childComplexity), true
+	case "VolumeJob.id":
+		if e.ComplexityRoot.VolumeJob.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJob.ID(childComplexity), true
+	case "VolumeJob.kind":
+		if e.ComplexityRoot.VolumeJob.Kind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJob.Kind(childComplexity), true
+	case "VolumeJob.node":
+		if e.ComplexityRoot.VolumeJob.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJob.Node(childComplexity), true
+	case "VolumeJob.paused":
+		if e.ComplexityRoot.VolumeJob.Paused == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJob.Paused(childComplexity), true
+	case "VolumeJob.revision":
+		if e.ComplexityRoot.VolumeJob.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJob.Revision(childComplexity), true
+	case "VolumeJob.startedAt":
+		if e.ComplexityRoot.VolumeJob.StartedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJob.StartedAt(childComplexity), true
+	case "VolumeJob.status":
+		if e.ComplexityRoot.VolumeJob.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJob.Status(childComplexity), true
+	case "VolumeJob.statusReason":
+		if e.ComplexityRoot.VolumeJob.StatusReason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJob.StatusReason(childComplexity), true
+	case "VolumeJob.volumes":
+		if e.ComplexityRoot.VolumeJob.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJob.Volumes(childComplexity), true
+
+	case "VolumeJobConnection.edges":
+		if e.ComplexityRoot.VolumeJobConnection.Edges == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJobConnection.Edges(childComplexity), true
+	case "VolumeJobConnection.pageInfo":
+		if e.ComplexityRoot.VolumeJobConnection.PageInfo == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJobConnection.PageInfo(childComplexity), true
+	case "VolumeJobConnection.totalCount":
+		if e.ComplexityRoot.VolumeJobConnection.TotalCount == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJobConnection.TotalCount(childComplexity), true
+
+	case "VolumeJobEdge.cursor":
+		if e.ComplexityRoot.VolumeJobEdge.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJobEdge.Cursor(childComplexity), true
+	case "VolumeJobEdge.node":
+		if e.ComplexityRoot.VolumeJobEdge.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeJobEdge.Node(childComplexity), true
+
 	case "VolumeMount.hostPath":
 		if e.ComplexityRoot.VolumeMount.HostPath == nil {
 			break
@@ -7251,6 +8059,142 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.VolumeMount.ReadOnly(childComplexity), true
 
+	case "VolumeRecord.app":
+		if e.ComplexityRoot.VolumeRecord.App == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecord.App(childComplexity), true
+	case "VolumeRecord.attemptedAt":
+		if e.ComplexityRoot.VolumeRecord.AttemptedAt == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecord.AttemptedAt(childComplexity), true
+	case "VolumeRecord.backups":
+		if e.ComplexityRoot.VolumeRecord.Backups == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecord.Backups(childComplexity), true
+	case "VolumeRecord.every":
+		if e.ComplexityRoot.VolumeRecord.Every == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecord.Every(childComplexity), true
+	case "VolumeRecord.failure":
+		if e.ComplexityRoot.VolumeRecord.Failure == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecord.Failure(childComplexity), true
+	case "VolumeRecord.kept":
+		if e.ComplexityRoot.VolumeRecord.Kept == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecord.Kept(childComplexity), true
+	case "VolumeRecord.name":
+		if e.ComplexityRoot.VolumeRecord.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecord.Name(childComplexity), true
+	case "VolumeRecord.revision":
+		if e.ComplexityRoot.VolumeRecord.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecord.Revision(childComplexity), true
+	case "VolumeRecord.verification":
+		if e.ComplexityRoot.VolumeRecord.Verification == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecord.Verification(childComplexity), true
+
+	case "VolumeRecordConnection.edges":
+		if e.ComplexityRoot.VolumeRecordConnection.Edges == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecordConnection.Edges(childComplexity), true
+	case "VolumeRecordConnection.pageInfo":
+		if e.ComplexityRoot.VolumeRecordConnection.PageInfo == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecordConnection.PageInfo(childComplexity), true
+	case "VolumeRecordConnection.totalCount":
+		if e.ComplexityRoot.VolumeRecordConnection.TotalCount == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecordConnection.TotalCount(childComplexity), true
+
+	case "VolumeRecordEdge.cursor":
+		if e.ComplexityRoot.VolumeRecordEdge.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecordEdge.Cursor(childComplexity), true
+	case "VolumeRecordEdge.node":
+		if e.ComplexityRoot.VolumeRecordEdge.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecordEdge.Node(childComplexity), true
+
+	case "VolumeTask.job":
+		if e.ComplexityRoot.VolumeTask.Job == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeTask.Job(childComplexity), true
+	case "VolumeTask.key":
+		if e.ComplexityRoot.VolumeTask.Key == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeTask.Key(childComplexity), true
+	case "VolumeTask.kind":
+		if e.ComplexityRoot.VolumeTask.Kind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeTask.Kind(childComplexity), true
+	case "VolumeTask.now":
+		if e.ComplexityRoot.VolumeTask.Now == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeTask.Now(childComplexity), true
+	case "VolumeTask.policy":
+		if e.ComplexityRoot.VolumeTask.Policy == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeTask.Policy(childComplexity), true
+	case "VolumeTask.retain":
+		if e.ComplexityRoot.VolumeTask.Retain == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeTask.Retain(childComplexity), true
+	case "VolumeTask.service":
+		if e.ComplexityRoot.VolumeTask.Service == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeTask.Service(childComplexity), true
+	case "VolumeTask.volumes":
+		if e.ComplexityRoot.VolumeTask.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeTask.Volumes(childComplexity), true
+
 	}
 	return 0, false
 }
@@ -7264,6 +8208,8 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("AnswerAgentRequestInput", ec.unmarshalInputAnswerAgentRequestInput),
 			graphql.NewInputUnmarshaler("AppFilter", ec.unmarshalInputAppFilter),
 			graphql.NewInputUnmarshaler("AuditFilter", ec.unmarshalInputAuditFilter),
+			graphql.NewInputUnmarshaler("BackUpVolumeInput", ec.unmarshalInputBackUpVolumeInput),
+			graphql.NewInputUnmarshaler("CancelVolumeJobInput", ec.unmarshalInputCancelVolumeJobInput),
 			graphql.NewInputUnmarshaler("CheckInput", ec.unmarshalInputCheckInput),
 			graphql.NewInputUnmarshaler("CheckResultInput", ec.unmarshalInputCheckResultInput),
 			graphql.NewInputUnmarshaler("CordonNodeInput", ec.unmarshalInputCordonNodeInput),
@@ -7292,6 +8238,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("PauseRolloutInput", ec.unmarshalInputPauseRolloutInput),
 			graphql.NewInputUnmarshaler("PublishInput", ec.unmarshalInputPublishInput),
 			graphql.NewInputUnmarshaler("PullImageInput", ec.unmarshalInputPullImageInput),
+			graphql.NewInputUnmarshaler("RecoverAppInput", ec.unmarshalInputRecoverAppInput),
 			graphql.NewInputUnmarshaler("RegisterInput", ec.unmarshalInputRegisterInput),
 			graphql.NewInputUnmarshaler("RegisterNodeInput", ec.unmarshalInputRegisterNodeInput),
 			graphql.NewInputUnmarshaler("RegisterServiceInput", ec.unmarshalInputRegisterServiceInput),
@@ -7310,15 +8257,20 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("RestartInstanceInput", ec.unmarshalInputRestartInstanceInput),
 			graphql.NewInputUnmarshaler("RestartPolicyInput", ec.unmarshalInputRestartPolicyInput),
 			graphql.NewInputUnmarshaler("RestartServiceInput", ec.unmarshalInputRestartServiceInput),
+			graphql.NewInputUnmarshaler("RestoreVolumeInput", ec.unmarshalInputRestoreVolumeInput),
 			graphql.NewInputUnmarshaler("ResumeRolloutInput", ec.unmarshalInputResumeRolloutInput),
+			graphql.NewInputUnmarshaler("RevealVolumeBackupKeyInput", ec.unmarshalInputRevealVolumeBackupKeyInput),
 			graphql.NewInputUnmarshaler("RevokeAccessKeyInput", ec.unmarshalInputRevokeAccessKeyInput),
 			graphql.NewInputUnmarshaler("RevokeJoinTokenInput", ec.unmarshalInputRevokeJoinTokenInput),
 			graphql.NewInputUnmarshaler("RollbackAppInput", ec.unmarshalInputRollbackAppInput),
 			graphql.NewInputUnmarshaler("RotateAccessKeyInput", ec.unmarshalInputRotateAccessKeyInput),
 			graphql.NewInputUnmarshaler("RotateCertificateAuthorityInput", ec.unmarshalInputRotateCertificateAuthorityInput),
 			graphql.NewInputUnmarshaler("ScaleAppInput", ec.unmarshalInputScaleAppInput),
+			graphql.NewInputUnmarshaler("ScanVolumeBackupsInput", ec.unmarshalInputScanVolumeBackupsInput),
+			graphql.NewInputUnmarshaler("ScheduleVolumeBackupsInput", ec.unmarshalInputScheduleVolumeBackupsInput),
 			graphql.NewInputUnmarshaler("ServiceFilter", ec.unmarshalInputServiceFilter),
 			graphql.NewInputUnmarshaler("ServiceReportInput", ec.unmarshalInputServiceReportInput),
+			graphql.NewInputUnmarshaler("SetVolumeBackupKeyInput", ec.unmarshalInputSetVolumeBackupKeyInput),
 			graphql.NewInputUnmarshaler("StartAppInput", ec.unmarshalInputStartAppInput),
 			graphql.NewInputUnmarshaler("StartInstanceInput", ec.unmarshalInputStartInstanceInput),
 			graphql.NewInputUnmarshaler("StartServiceInput", ec.unmarshalInputStartServiceInput),
@@ -7329,7 +8281,11 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("UncordonNodeInput", ec.unmarshalInputUncordonNodeInput),
 			graphql.NewInputUnmarshaler("UsageInput", ec.unmarshalInputUsageInput),
 			graphql.NewInputUnmarshaler("VerifyFeedInput", ec.unmarshalInputVerifyFeedInput),
+			graphql.NewInputUnmarshaler("VerifyVolumeBackupInput", ec.unmarshalInputVerifyVolumeBackupInput),
+			graphql.NewInputUnmarshaler("VolumeBackupInput", ec.unmarshalInputVolumeBackupInput),
 			graphql.NewInputUnmarshaler("VolumeMountInput", ec.unmarshalInputVolumeMountInput),
+			graphql.NewInputUnmarshaler("VolumeResultInput", ec.unmarshalInputVolumeResultInput),
+			graphql.NewInputUnmarshaler("VolumeTaskResultInput", ec.unmarshalInputVolumeTaskResultInput),
 		)
 	}
 	first := true
@@ -7657,6 +8613,35 @@ type Query {
     """
     preferred: Boolean = false
   ): Registrations @auth(requires: REGISTRAR_OR_VIEWER)
+  "Returns what ` + "`" + `drainNode` + "`" + ` would do with each instance that runs on a node. It changes nothing."
+  planDrain(
+    "The id or uid of the node."
+    id: ID!
+  ): [Move!] @auth(requires: OPERATOR)
+  "Returns the record of a volume, or null if it belongs to no app and has no backups."
+  volumeRecord(
+    "The name of the volume."
+    name: String!
+  ): VolumeRecord @auth(requires: VIEWER)
+  "Lists the records of volumes, sorted by name."
+  volumeRecords(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): VolumeRecordConnection @auth(requires: VIEWER)
+  "Returns a job, or null if there is none."
+  volumeJob(
+    "The id of the job."
+    id: ID!
+  ): VolumeJob @auth(requires: VIEWER)
+  "Lists the jobs of volumes, oldest first. Those that have ended are retained as long as terminated instances."
+  volumeJobs(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): VolumeJobConnection @auth(requires: VIEWER)
   """
   Lists the volumes of all nodes, sorted by name. A name usually identifies one volume in the cluster; it is ambiguous
   only if several nodes already had a volume of that name when they joined.
@@ -7763,8 +8748,8 @@ type Mutation {
     input: UncordonNodeInput!
   ): UncordonNodePayload @auth(requires: OPERATOR)
   """
-  Cordons a node and waits until its instances have ended. Instances that still run at the deadline are stopped as by
-  ` + "`" + `stopInstance` + "`" + `. ` + "`" + `uncordonNode` + "`" + ` cancels the drain.
+  Cordons a node and waits until its instances have ended. Apps move their replicas to other nodes. Instances that still
+  run at the deadline are stopped as by ` + "`" + `stopInstance` + "`" + `. ` + "`" + `uncordonNode` + "`" + ` cancels the drain.
   """
   drainNode(
     "The node and the deadline."
@@ -7848,6 +8833,62 @@ type Mutation {
     "The registry."
     input: LogoutRegistryInput!
   ): LogoutRegistryPayload @auth(requires: OPERATOR)
+  "Starts a backup of a volume. For a volume of an app, it backs up all volumes of the replica, with the app's policy."
+  backUpVolume(
+    "The volume."
+    input: BackUpVolumeInput!
+  ): BackUpVolumePayload @auth(requires: OPERATOR)
+  """
+  Starts to restore a backup as a volume. Volumes that have its name are renamed and kept, on every node. Fails with
+  CONFLICT while an instance uses one of them.
+  """
+  restoreVolume(
+    "The backup and its destination."
+    input: RestoreVolumeInput!
+  ): RestoreVolumePayload @auth(requires: OPERATOR)
+  """
+  Starts to restore the newest backup of a volume into a temporary one. For a volume of an app, a replica without a
+  network must then pass its checks with the data.
+  """
+  verifyVolumeBackup(
+    "The volume."
+    input: VerifyVolumeBackupInput!
+  ): VerifyVolumeBackupPayload @auth(requires: OPERATOR)
+  """
+  Starts to read the list of a volume's backups from its repository, which may have some that this server does not know.
+  """
+  scanVolumeBackups(
+    "The volume."
+    input: ScanVolumeBackupsInput!
+  ): ScanVolumeBackupsPayload @auth(requires: OPERATOR)
+  "Fails a job. Fails with CONFLICT if the job has ended, or only has to rename volumes."
+  cancelVolumeJob(
+    "The job."
+    input: CancelVolumeJobInput!
+  ): CancelVolumeJobPayload @auth(requires: OPERATOR)
+  "Sets the interval between the backups of a volume that belongs to no app."
+  scheduleVolumeBackups(
+    "The volume and the interval."
+    input: ScheduleVolumeBackupsInput!
+  ): ScheduleVolumeBackupsPayload @auth(requires: OPERATOR)
+  """
+  Gives up the replicas of an app on nodes that are not HEALTHY, restores their volumes elsewhere, and starts them
+  there. A node that returns stops its replicas, and keeps its volumes under other names.
+  """
+  recoverApp(
+    "The app."
+    input: RecoverAppInput!
+  ): RecoverAppPayload @auth(requires: OPERATOR)
+  "Creates or stores the key that encrypts the backups of volumes."
+  setVolumeBackupKey(
+    "The key."
+    input: SetVolumeBackupKeyInput!
+  ): SetVolumeBackupKeyPayload @auth(requires: ADMIN)
+  "Returns the key of volume backups, and records that in the audit."
+  revealVolumeBackupKey(
+    "The reason."
+    input: RevealVolumeBackupKeyInput!
+  ): RevealVolumeBackupKeyPayload @auth(requires: ADMIN)
   "Deletes a volume and its data. Fails with CONFLICT while an instance uses the volume."
   removeVolume(
     "The volume."
@@ -8277,6 +9318,8 @@ type Drain {
   stopping: Boolean!
   "The time at which the last instance ended; null while instances run."
   done: Time
+  "Whether the node is removed as soon as its replicas have moved."
+  removes: Boolean!
 }
 
 "The measured resource usage of a node or an instance; not in the change log."
@@ -8562,6 +9605,10 @@ enum ChangeKind {
   APP
   "A release of an app. Not in ` + "`" + `healthChanges` + "`" + `."
   RELEASE
+  "A ` + "`" + `VolumeRecord` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  VOLUME
+  "A ` + "`" + `VolumeJob` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  VOLUME_JOB
 }
 
 "The type of an event in a subscription."
@@ -9479,6 +10526,10 @@ type App {
   latestRelease: Int!
   "How replicas are replaced."
   rollout: Rollout!
+  "How its volumes are backed up."
+  backupPolicy: BackupPolicy!
+  "The records of its volumes in their present state."
+  volumeRecords: [VolumeRecord!]!
   "The retained releases in their present state, newest first: the last 10, and older ones in use."
   releases: [Release!]!
   "The services of its replicas in their present state, in order of their numbers."
@@ -9555,6 +10606,10 @@ type Release {
   envNames: [String!]!
   "The command that must succeed before its first replica starts; empty for none."
   beforeDeploy: [String!]!
+  "Whether a replica never runs beside its replacement."
+  exclusive: Boolean!
+  "Whether a node gets at most one replica."
+  onePerNode: Boolean!
   "The name of the caller that deployed it."
   actor: String!
   "The time of its deployment."
@@ -9745,8 +10800,15 @@ input DeployAppInput {
   """
   beforeDeploy: [String!]
   """
+  Whether a replica must never run beside its replacement; default false. Unless a volume or ` + "`" + `nodeId` + "`" + ` ties it to its
+  node, it holds a lease, and stops when its node cannot reach the server.
+  """
+  exclusive: Boolean
+  "Whether a node gets at most one replica, and its replacement; default false."
+  onePerNode: Boolean
+  """
   The number of replicas that may be started before the ones that they replace have ended; default 1, or 0 if replicas
-  write to volumes.
+  are exclusive or write to volumes.
   """
   surge: Int
   "The number of replicas that may be stopped before their replacements are ready; default 0, or 1 if ` + "`" + `surge` + "`" + ` is 0."
@@ -9755,11 +10817,25 @@ input DeployAppInput {
   The time without progress after which a release fails, at most 48h; default 5m, plus the whole minutes of ` + "`" + `stableFor` + "`" + `.
   """
   deadline: Duration
+  "The interval between backups of its volumes, at least 10s; default 0s, which is no schedule."
+  backupEvery: Duration
+  "The number of the newest backups to retain, from 1 to 100; default 24."
+  backupKeep: Int
+  "The number of days whose last backup is retained too, at most 100; default 7."
+  backupKeepDays: Int
+  "The longest time for which a backup pauses the replicas; default 30s. With 0s, it copies files while they change."
+  backupPause: Duration
+  "A command that must exit with 0 in a running replica before each backup, such as a dump."
+  beforeBackup: [String!]
+  "A command that runs in that replica after each backup, also a failed one."
+  afterBackup: [String!]
+  "The interval between test restores of scheduled backups, at least 10s; default 24h. 0s: none."
+  verifyEvery: Duration
   "Environment variables to add or change. No query returns their values."
   env: Map
   "The names of variables to remove."
   removeEnv: [String!]
-  "The names of fields of this input, from ` + "`" + `image` + "`" + ` to ` + "`" + `deadline` + "`" + `, that return to their default."
+  "The names of fields of this input, from ` + "`" + `image` + "`" + ` to ` + "`" + `verifyEvery` + "`" + `, that return to their default."
   reset: [String!]
   """
   Whether the input is the whole specification: absent fields return to their default, and other variables are removed.
@@ -10519,6 +11595,10 @@ enum ConditionName {
   FEED_FLAWED
   "The last scheduled backup failed. The server retries it."
   BACKUP_LATE
+  "A scheduled backup of a volume has failed, or is overdue."
+  VOLUME_BACKUP_LATE
+  "The last test restore of a volume with scheduled backups has failed."
+  VOLUME_BACKUP_UNVERIFIED
   "The disk of the server's data is almost full. Everything still works."
   DISK_LOW
   "The database cannot be written because its disk is full, read-only or broken. Mutations are refused."
@@ -10770,6 +11850,8 @@ input ReportInstancesInput {
   features: [String!]
   "All instances on the node, at most 1,024."
   instances: [InstanceReportInput!]!
+  "The results of the assigned volume tasks that have ended."
+  volumeTasks: [VolumeTaskResultInput!]
 }
 
 "An instance as its agent observes it."
@@ -10976,6 +12058,8 @@ type Assignments {
   instances: [Assignment!]!
   "The names of the volumes that the node has to delete."
   removeVolumes: [String!]!
+  "The work on volumes. The node cancels a task that is no longer listed."
+  volumeTasks: [VolumeTask!]!
 }
 
 "The networks of the cluster, as a node needs them for routing."
@@ -11058,6 +12142,8 @@ type Assignment {
   idle: Boolean!
   "The Linux capabilities to add; null for none."
   capabilities: [String!]
+  "How long the instance may run, counted from the request for these assignments; 0s for no limit."
+  lease: Duration!
 }
 
 "The requested state of a service."
@@ -11196,6 +12282,11 @@ type LabelInstancePayload {
 input RemoveNodeInput {
   "The id or uid of the node."
   id: ID!
+  """
+  Whether to drain the replicas of a HEALTHY node first. The node is then removed later, unless it is uncordoned. Fails
+  with CONFLICT if a replica cannot move.
+  """
+  moveReplicas: Boolean
 }
 
 "The result of ` + "`" + `removeNode` + "`" + `."
@@ -11739,6 +12830,424 @@ type AuditEdge {
   "The audit entry."
   node: AuditEntry!
 }
+
+"The input of ` + "`" + `backUpVolume` + "`" + `."
+input BackUpVolumeInput {
+  "The name of the volume."
+  name: String!
+}
+
+"The result of ` + "`" + `backUpVolume` + "`" + `."
+type BackUpVolumePayload {
+  "The job."
+  job: VolumeJob
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `restoreVolume` + "`" + `."
+input RestoreVolumeInput {
+  "The name of the volume."
+  name: String!
+  "The id of the backup; the newest if absent."
+  backup: String
+  "The name of the restored volume; ` + "`" + `name` + "`" + ` if absent."
+  as: String
+  "The id or uid of its node; default the node of the volume if that is HEALTHY, else any."
+  nodeId: ID
+}
+
+"The result of ` + "`" + `restoreVolume` + "`" + `."
+type RestoreVolumePayload {
+  "The job."
+  job: VolumeJob
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `verifyVolumeBackup` + "`" + `."
+input VerifyVolumeBackupInput {
+  "The name of the volume."
+  name: String!
+}
+
+"The result of ` + "`" + `verifyVolumeBackup` + "`" + `."
+type VerifyVolumeBackupPayload {
+  "The job."
+  job: VolumeJob
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `scanVolumeBackups` + "`" + `."
+input ScanVolumeBackupsInput {
+  "The name of the volume."
+  name: String!
+}
+
+"The result of ` + "`" + `scanVolumeBackups` + "`" + `."
+type ScanVolumeBackupsPayload {
+  "The job."
+  job: VolumeJob
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `cancelVolumeJob` + "`" + `."
+input CancelVolumeJobInput {
+  "The id of the job."
+  id: ID!
+}
+
+"The result of ` + "`" + `cancelVolumeJob` + "`" + `."
+type CancelVolumeJobPayload {
+  "The job."
+  job: VolumeJob
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `scheduleVolumeBackups` + "`" + `."
+input ScheduleVolumeBackupsInput {
+  "The name of the volume."
+  name: String!
+  "The interval, at least 10s; 0s for no schedule."
+  every: Duration!
+}
+
+"The result of ` + "`" + `scheduleVolumeBackups` + "`" + `."
+type ScheduleVolumeBackupsPayload {
+  "The record of the volume; null if it has neither a schedule nor backups."
+  record: VolumeRecord
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `recoverApp` + "`" + `."
+input RecoverAppInput {
+  "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  id: ID!
+  "The id of the backup, if one volume is lost; the newest if absent."
+  backup: String
+  "The id or uid of the new node; default any that fits."
+  nodeId: ID
+  "Whether to start with empty volumes instead of backups."
+  empty: Boolean
+}
+
+"The result of ` + "`" + `recoverApp` + "`" + `."
+type RecoverAppPayload {
+  "The app."
+  app: App
+  "The restores for which the replicas wait."
+  jobs: [VolumeJob!]!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `setVolumeBackupKey` + "`" + `."
+input SetVolumeBackupKeyInput {
+  "The key of existing backups, 12 to 256 bytes; if absent, the server creates one."
+  key: String
+  "Whether to replace another key, without which its backups cannot be read."
+  replace: Boolean
+}
+
+"The result of ` + "`" + `setVolumeBackupKey` + "`" + `."
+type SetVolumeBackupKeyPayload {
+  "The key. Without it, nobody can read the backups: store it outside of the cluster."
+  key: String
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `revealVolumeBackupKey` + "`" + `."
+input RevealVolumeBackupKeyInput {
+  "Why the key is needed, for the audit."
+  reason: String
+}
+
+"The result of ` + "`" + `revealVolumeBackupKey` + "`" + `."
+type RevealVolumeBackupKeyPayload {
+  "The key. Without it, nobody can read the backups: store it outside of the cluster."
+  key: String
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"What a drain would do with an instance."
+type Move {
+  "The id of the instance."
+  instance: ID!
+  "The name of the instance."
+  name: String!
+  "Its app, as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `; empty if it is no replica."
+  app: String!
+  "What would happen to it."
+  action: MoveAction!
+  "The node of its replacement; empty if it stays."
+  node: ID!
+  "For STAY: why it cannot move."
+  reason: String!
+}
+
+"The effect of a drain on an instance."
+enum MoveAction {
+  "A replacement is healthy and published before the replica ends."
+  MOVE
+  "The replica ends before its replacement starts."
+  STOP_FIRST
+  "The instance runs until it ends, or until the deadline of the drain."
+  STAY
+}
+
+"How volumes are backed up; see ` + "`" + `DeployAppInput` + "`" + `."
+type BackupPolicy {
+  "The interval between backups; 0s for no schedule."
+  every: Duration!
+  "The number of the newest backups to retain."
+  keep: Int!
+  "The number of days whose last backup is retained too."
+  keepDays: Int!
+  "The longest time for which writers are paused; 0s for never."
+  pause: Duration!
+  "The command that runs before each backup; empty for none."
+  before: [String!]!
+  "The command that runs after each backup; empty for none."
+  after: [String!]!
+  "The interval between test restores of scheduled backups; 0s for none."
+  verifyEvery: Duration!
+}
+
+"What the server knows of a volume that belongs to an app or has backups. It outlasts the volume and its node."
+type VolumeRecord {
+  "The name of the volume."
+  name: String!
+  "The app whose policy applies, as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `; empty for none."
+  app: String!
+  "The interval between backups; 0s for no schedule."
+  every: Duration!
+  "The backups as the last job has found them, newest first."
+  backups: [VolumeBackup!]!
+  "The time at which the last backup was started; null for never."
+  attemptedAt: Time
+  "Why the last backup has failed, or why none can be started; empty otherwise."
+  failure: String!
+  "The result of the last test restore; null for none."
+  verification: Verification
+  "The copies that restores have replaced, until they are removed."
+  kept: [KeptVolume!]!
+  "The revision of its last change."
+  revision: Int64!
+}
+
+"A backup of a volume."
+type VolumeBackup {
+  "The first 8 digits of the id of restic's snapshot."
+  id: String!
+  "The time of the data: the backup has everything that was written before."
+  at: Time!
+  "The size of the files in bytes; 0 if unknown."
+  size: Int64!
+}
+
+"A backup of a volume, as an agent has found it."
+input VolumeBackupInput {
+  "The first 8 digits of the id of restic's snapshot."
+  id: String!
+  "The time of the data: the backup has everything that was written before."
+  at: Time!
+  "The size of the files in bytes; 0 if unknown."
+  size: Int64!
+}
+
+"A volume that a restore has replaced. It may have data that is newer than the backup."
+type KeptVolume {
+  "Its new name."
+  name: String!
+  "The id of its node."
+  node: ID!
+}
+
+"The result of a test restore."
+type Verification {
+  "Whether it has succeeded."
+  restorable: Boolean!
+  "Whether a replica of the app has passed its checks with the data."
+  checked: Boolean!
+  "The id of the backup; empty if none was reached."
+  backup: String!
+  "The time of that backup."
+  dataAt: Time
+  "The time at which the test ended."
+  at: Time!
+  "How long the restore and the checks took."
+  took: Duration!
+  "Why it has failed."
+  reason: String!
+}
+
+"Work on volumes of one node. It continues after a restart of the server or the agent."
+type VolumeJob {
+  "The id of the job, such as ` + "`" + `job-1` + "`" + `; never reused."
+  id: ID!
+  "Its purpose."
+  kind: VolumeJobKind!
+  "The status."
+  status: VolumeJobStatus!
+  "What it does, or why it has failed."
+  statusReason: String!
+  "The id of its node."
+  node: ID!
+  "The id of the app whose volumes these are; empty for none."
+  appId: ID!
+  "The volumes."
+  volumes: [JobVolume!]!
+  "How long a backup has paused the instances."
+  paused: Duration!
+  "The time of its creation."
+  createdAt: Time!
+  "The time at which it stopped waiting."
+  startedAt: Time
+  "The time at which it succeeded or failed."
+  endedAt: Time
+  "The revision of its last change."
+  revision: Int64!
+}
+
+"A volume in a job."
+type JobVolume {
+  "The name of the volume."
+  name: String!
+  "The id of the backup that was requested, created or restored; empty until it is known."
+  backup: String!
+  "The time of that backup, once it is known."
+  dataAt: Time
+  "The name under which it is restored."
+  as: String!
+  "The new name of a volume that has the name ` + "`" + `as` + "`" + `."
+  keptAs: String!
+  "The volume into which the backup is downloaded."
+  temporary: String!
+}
+
+"The purpose of a job."
+enum VolumeJobKind {
+  "It backs volumes up, and deletes the backups that are not retained."
+  BACKUP
+  "It restores backups as volumes."
+  RESTORE
+  "It restores backups into temporary volumes, and runs the app's checks with them."
+  VERIFY
+  "It reads the list of backups from the repository."
+  SCAN
+  "It renames a volume that was restored on another node, however long its own node stays away."
+  SET_ASIDE
+}
+
+"The status of a job."
+enum VolumeJobStatus {
+  "An earlier job uses the same repository."
+  WAITING
+  "Its node works on it."
+  RUNNING
+  "It is done."
+  SUCCEEDED
+  "It has failed or was cancelled."
+  FAILED
+}
+
+"A page of records."
+type VolumeRecordConnection {
+  "The records with their cursors."
+  edges: [VolumeRecordEdge!]!
+  "The position of the page."
+  pageInfo: PageInfo!
+  "The number of all records."
+  totalCount: Int!
+}
+
+"A record with its cursor."
+type VolumeRecordEdge {
+  "The value for ` + "`" + `after` + "`" + ` to continue behind it."
+  cursor: String!
+  "The record."
+  node: VolumeRecord!
+}
+
+"A page of jobs."
+type VolumeJobConnection {
+  "The jobs with their cursors."
+  edges: [VolumeJobEdge!]!
+  "The position of the page."
+  pageInfo: PageInfo!
+  "The number of all jobs."
+  totalCount: Int!
+}
+
+"A job with its cursor."
+type VolumeJobEdge {
+  "The value for ` + "`" + `after` + "`" + ` to continue behind it."
+  cursor: String!
+  "The job."
+  node: VolumeJob!
+}
+
+"A step of a job on its node. Each may be repeated after an interruption."
+enum VolumeTaskKind {
+  "Back ` + "`" + `name` + "`" + ` up, and delete the backups that are not retained."
+  BACKUP
+  "Restore a backup of ` + "`" + `name` + "`" + ` as the volume ` + "`" + `temporary` + "`" + `."
+  FETCH
+  "Rename ` + "`" + `as` + "`" + ` to ` + "`" + `keptAs` + "`" + `, and then ` + "`" + `temporary` + "`" + `, if given, to ` + "`" + `as` + "`" + `."
+  RENAME
+  "List the backups of ` + "`" + `name` + "`" + `."
+  LIST
+}
+
+"The assignment of a step of a job."
+type VolumeTask {
+  "The id of the job."
+  job: ID!
+  "The step."
+  kind: VolumeTaskKind!
+  "The volumes."
+  volumes: [JobVolume!]!
+  "The key of the repositories; empty for RENAME."
+  key: String!
+  "The time by the server's clock, which dates the backups."
+  now: Time!
+  "For BACKUP: the policy."
+  policy: BackupPolicy
+  "For BACKUP: the service whose instance runs the commands of the policy; empty for none."
+  service: ID!
+  "For BACKUP: the ids of backups to retain in any case."
+  retain: [String!]!
+}
+
+"The outcome of a task."
+input VolumeTaskResultInput {
+  "The id of the job."
+  job: ID!
+  "The step."
+  kind: VolumeTaskKind!
+  "Why it has failed; empty if it has succeeded."
+  failure: String!
+  "How long instances were paused, in milliseconds."
+  pausedMs: Int!
+  "The volumes whose repositories were read, at most 32."
+  volumes: [VolumeResultInput!]
+}
+
+"The outcome of a task for one volume."
+input VolumeResultInput {
+  "The name of the volume."
+  name: String!
+  "The id of the backup that was created or read; empty for none."
+  backup: String!
+  "Its backups, newest first, at most 256."
+  backups: [VolumeBackupInput!]
+}
 `, BuiltIn: false},
 }
 var parsedSchema = gqlparser.MustLoadSchema(sources...)
@@ -11869,6 +13378,10 @@ func (ec *executionContext) childFields_App(ctx context.Context, field graphql.C
 		return ec.fieldContext_App_latestRelease(ctx, field)
 	case "rollout":
 		return ec.fieldContext_App_rollout(ctx, field)
+	case "backupPolicy":
+		return ec.fieldContext_App_backupPolicy(ctx, field)
+	case "volumeRecords":
+		return ec.fieldContext_App_volumeRecords(ctx, field)
 	case "releases":
 		return ec.fieldContext_App_releases(ctx, field)
 	case "services":
@@ -11991,6 +13504,8 @@ func (ec *executionContext) childFields_Assignment(ctx context.Context, field gr
 		return ec.fieldContext_Assignment_idle(ctx, field)
 	case "capabilities":
 		return ec.fieldContext_Assignment_capabilities(ctx, field)
+	case "lease":
+		return ec.fieldContext_Assignment_lease(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Assignment", field.Name)
 }
@@ -12007,6 +13522,8 @@ func (ec *executionContext) childFields_Assignments(ctx context.Context, field g
 		return ec.fieldContext_Assignments_instances(ctx, field)
 	case "removeVolumes":
 		return ec.fieldContext_Assignments_removeVolumes(ctx, field)
+	case "volumeTasks":
+		return ec.fieldContext_Assignments_volumeTasks(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Assignments", field.Name)
 }
@@ -12055,6 +13572,16 @@ func (ec *executionContext) childFields_AuditEntry(ctx context.Context, field gr
 	return nil, fmt.Errorf("no field named %q was found under type AuditEntry", field.Name)
 }
 
+func (ec *executionContext) childFields_BackUpVolumePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "job":
+		return ec.fieldContext_BackUpVolumePayload_job(ctx, field)
+	case "revision":
+		return ec.fieldContext_BackUpVolumePayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type BackUpVolumePayload", field.Name)
+}
+
 func (ec *executionContext) childFields_Backup(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "at":
@@ -12069,6 +13596,26 @@ func (ec *executionContext) childFields_Backup(ctx context.Context, field graphq
 	return nil, fmt.Errorf("no field named %q was found under type Backup", field.Name)
 }
 
+func (ec *executionContext) childFields_BackupPolicy(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "every":
+		return ec.fieldContext_BackupPolicy_every(ctx, field)
+	case "keep":
+		return ec.fieldContext_BackupPolicy_keep(ctx, field)
+	case "keepDays":
+		return ec.fieldContext_BackupPolicy_keepDays(ctx, field)
+	case "pause":
+		return ec.fieldContext_BackupPolicy_pause(ctx, field)
+	case "before":
+		return ec.fieldContext_BackupPolicy_before(ctx, field)
+	case "after":
+		return ec.fieldContext_BackupPolicy_after(ctx, field)
+	case "verifyEvery":
+		return ec.fieldContext_BackupPolicy_verifyEvery(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type BackupPolicy", field.Name)
+}
+
 func (ec *executionContext) childFields_Brake(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "state":
@@ -12081,6 +13628,16 @@ func (ec *executionContext) childFields_Brake(ctx context.Context, field graphql
 		return ec.fieldContext_Brake_releasesAt(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Brake", field.Name)
+}
+
+func (ec *executionContext) childFields_CancelVolumeJobPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "job":
+		return ec.fieldContext_CancelVolumeJobPayload_job(ctx, field)
+	case "revision":
+		return ec.fieldContext_CancelVolumeJobPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type CancelVolumeJobPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_Capacity(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -12391,6 +13948,8 @@ func (ec *executionContext) childFields_Drain(ctx context.Context, field graphql
 		return ec.fieldContext_Drain_stopping(ctx, field)
 	case "done":
 		return ec.fieldContext_Drain_done(ctx, field)
+	case "removes":
+		return ec.fieldContext_Drain_removes(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Drain", field.Name)
 }
@@ -12807,6 +14366,24 @@ func (ec *executionContext) childFields_InstanceTypeInfo(ctx context.Context, fi
 	return nil, fmt.Errorf("no field named %q was found under type InstanceTypeInfo", field.Name)
 }
 
+func (ec *executionContext) childFields_JobVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_JobVolume_name(ctx, field)
+	case "backup":
+		return ec.fieldContext_JobVolume_backup(ctx, field)
+	case "dataAt":
+		return ec.fieldContext_JobVolume_dataAt(ctx, field)
+	case "as":
+		return ec.fieldContext_JobVolume_as(ctx, field)
+	case "keptAs":
+		return ec.fieldContext_JobVolume_keptAs(ctx, field)
+	case "temporary":
+		return ec.fieldContext_JobVolume_temporary(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type JobVolume", field.Name)
+}
+
 func (ec *executionContext) childFields_JoinNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "nodeUid":
@@ -12843,6 +14420,16 @@ func (ec *executionContext) childFields_JoinToken(ctx context.Context, field gra
 		return ec.fieldContext_JoinToken_expiresAt(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type JoinToken", field.Name)
+}
+
+func (ec *executionContext) childFields_KeptVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_KeptVolume_name(ctx, field)
+	case "node":
+		return ec.fieldContext_KeptVolume_node(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type KeptVolume", field.Name)
 }
 
 func (ec *executionContext) childFields_KeyScope(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -12943,6 +14530,24 @@ func (ec *executionContext) childFields_LogoutRegistryPayload(ctx context.Contex
 		return ec.fieldContext_LogoutRegistryPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type LogoutRegistryPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_Move(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "instance":
+		return ec.fieldContext_Move_instance(ctx, field)
+	case "name":
+		return ec.fieldContext_Move_name(ctx, field)
+	case "app":
+		return ec.fieldContext_Move_app(ctx, field)
+	case "action":
+		return ec.fieldContext_Move_action(ctx, field)
+	case "node":
+		return ec.fieldContext_Move_node(ctx, field)
+	case "reason":
+		return ec.fieldContext_Move_reason(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Move", field.Name)
 }
 
 func (ec *executionContext) childFields_Node(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -13213,6 +14818,18 @@ func (ec *executionContext) childFields_PullImagePayload(ctx context.Context, fi
 	return nil, fmt.Errorf("no field named %q was found under type PullImagePayload", field.Name)
 }
 
+func (ec *executionContext) childFields_RecoverAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "app":
+		return ec.fieldContext_RecoverAppPayload_app(ctx, field)
+	case "jobs":
+		return ec.fieldContext_RecoverAppPayload_jobs(ctx, field)
+	case "revision":
+		return ec.fieldContext_RecoverAppPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RecoverAppPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_Refusal(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "node":
@@ -13405,6 +15022,10 @@ func (ec *executionContext) childFields_Release(ctx context.Context, field graph
 		return ec.fieldContext_Release_envNames(ctx, field)
 	case "beforeDeploy":
 		return ec.fieldContext_Release_beforeDeploy(ctx, field)
+	case "exclusive":
+		return ec.fieldContext_Release_exclusive(ctx, field)
+	case "onePerNode":
+		return ec.fieldContext_Release_onePerNode(ctx, field)
 	case "actor":
 		return ec.fieldContext_Release_actor(ctx, field)
 	case "createdAt":
@@ -13621,6 +15242,16 @@ func (ec *executionContext) childFields_RestartServicePayload(ctx context.Contex
 	return nil, fmt.Errorf("no field named %q was found under type RestartServicePayload", field.Name)
 }
 
+func (ec *executionContext) childFields_RestoreVolumePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "job":
+		return ec.fieldContext_RestoreVolumePayload_job(ctx, field)
+	case "revision":
+		return ec.fieldContext_RestoreVolumePayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RestoreVolumePayload", field.Name)
+}
+
 func (ec *executionContext) childFields_ResumeRolloutPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "app":
@@ -13629,6 +15260,16 @@ func (ec *executionContext) childFields_ResumeRolloutPayload(ctx context.Context
 		return ec.fieldContext_ResumeRolloutPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ResumeRolloutPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_RevealVolumeBackupKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "key":
+		return ec.fieldContext_RevealVolumeBackupKeyPayload_key(ctx, field)
+	case "revision":
+		return ec.fieldContext_RevealVolumeBackupKeyPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RevealVolumeBackupKeyPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_RevokeAccessKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -13707,6 +15348,26 @@ func (ec *executionContext) childFields_ScaleAppPayload(ctx context.Context, fie
 		return ec.fieldContext_ScaleAppPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ScaleAppPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_ScanVolumeBackupsPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "job":
+		return ec.fieldContext_ScanVolumeBackupsPayload_job(ctx, field)
+	case "revision":
+		return ec.fieldContext_ScanVolumeBackupsPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ScanVolumeBackupsPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_ScheduleVolumeBackupsPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "record":
+		return ec.fieldContext_ScheduleVolumeBackupsPayload_record(ctx, field)
+	case "revision":
+		return ec.fieldContext_ScheduleVolumeBackupsPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type ScheduleVolumeBackupsPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_ServerInfo(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -13937,6 +15598,16 @@ func (ec *executionContext) childFields_ServiceEdge(ctx context.Context, field g
 	return nil, fmt.Errorf("no field named %q was found under type ServiceEdge", field.Name)
 }
 
+func (ec *executionContext) childFields_SetVolumeBackupKeyPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "key":
+		return ec.fieldContext_SetVolumeBackupKeyPayload_key(ctx, field)
+	case "revision":
+		return ec.fieldContext_SetVolumeBackupKeyPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type SetVolumeBackupKeyPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_StartAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "app":
@@ -14059,12 +15730,42 @@ func (ec *executionContext) childFields_Usage(ctx context.Context, field graphql
 	return nil, fmt.Errorf("no field named %q was found under type Usage", field.Name)
 }
 
+func (ec *executionContext) childFields_Verification(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "restorable":
+		return ec.fieldContext_Verification_restorable(ctx, field)
+	case "checked":
+		return ec.fieldContext_Verification_checked(ctx, field)
+	case "backup":
+		return ec.fieldContext_Verification_backup(ctx, field)
+	case "dataAt":
+		return ec.fieldContext_Verification_dataAt(ctx, field)
+	case "at":
+		return ec.fieldContext_Verification_at(ctx, field)
+	case "took":
+		return ec.fieldContext_Verification_took(ctx, field)
+	case "reason":
+		return ec.fieldContext_Verification_reason(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Verification", field.Name)
+}
+
 func (ec *executionContext) childFields_VerifyFeedPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "findings":
 		return ec.fieldContext_VerifyFeedPayload_findings(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type VerifyFeedPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_VerifyVolumeBackupPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "job":
+		return ec.fieldContext_VerifyVolumeBackupPayload_job(ctx, field)
+	case "revision":
+		return ec.fieldContext_VerifyVolumeBackupPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type VerifyVolumeBackupPayload", field.Name)
 }
 
 func (ec *executionContext) childFields_Volume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -14079,6 +15780,18 @@ func (ec *executionContext) childFields_Volume(ctx context.Context, field graphq
 		return ec.fieldContext_Volume_instances(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Volume", field.Name)
+}
+
+func (ec *executionContext) childFields_VolumeBackup(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "id":
+		return ec.fieldContext_VolumeBackup_id(ctx, field)
+	case "at":
+		return ec.fieldContext_VolumeBackup_at(ctx, field)
+	case "size":
+		return ec.fieldContext_VolumeBackup_size(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type VolumeBackup", field.Name)
 }
 
 func (ec *executionContext) childFields_VolumeConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -14103,6 +15816,58 @@ func (ec *executionContext) childFields_VolumeEdge(ctx context.Context, field gr
 	return nil, fmt.Errorf("no field named %q was found under type VolumeEdge", field.Name)
 }
 
+func (ec *executionContext) childFields_VolumeJob(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "id":
+		return ec.fieldContext_VolumeJob_id(ctx, field)
+	case "kind":
+		return ec.fieldContext_VolumeJob_kind(ctx, field)
+	case "status":
+		return ec.fieldContext_VolumeJob_status(ctx, field)
+	case "statusReason":
+		return ec.fieldContext_VolumeJob_statusReason(ctx, field)
+	case "node":
+		return ec.fieldContext_VolumeJob_node(ctx, field)
+	case "appId":
+		return ec.fieldContext_VolumeJob_appId(ctx, field)
+	case "volumes":
+		return ec.fieldContext_VolumeJob_volumes(ctx, field)
+	case "paused":
+		return ec.fieldContext_VolumeJob_paused(ctx, field)
+	case "createdAt":
+		return ec.fieldContext_VolumeJob_createdAt(ctx, field)
+	case "startedAt":
+		return ec.fieldContext_VolumeJob_startedAt(ctx, field)
+	case "endedAt":
+		return ec.fieldContext_VolumeJob_endedAt(ctx, field)
+	case "revision":
+		return ec.fieldContext_VolumeJob_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type VolumeJob", field.Name)
+}
+
+func (ec *executionContext) childFields_VolumeJobConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "edges":
+		return ec.fieldContext_VolumeJobConnection_edges(ctx, field)
+	case "pageInfo":
+		return ec.fieldContext_VolumeJobConnection_pageInfo(ctx, field)
+	case "totalCount":
+		return ec.fieldContext_VolumeJobConnection_totalCount(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type VolumeJobConnection", field.Name)
+}
+
+func (ec *executionContext) childFields_VolumeJobEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "cursor":
+		return ec.fieldContext_VolumeJobEdge_cursor(ctx, field)
+	case "node":
+		return ec.fieldContext_VolumeJobEdge_node(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type VolumeJobEdge", field.Name)
+}
+
 func (ec *executionContext) childFields_VolumeMount(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "name":
@@ -14115,6 +15880,74 @@ func (ec *executionContext) childFields_VolumeMount(ctx context.Context, field g
 		return ec.fieldContext_VolumeMount_readOnly(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type VolumeMount", field.Name)
+}
+
+func (ec *executionContext) childFields_VolumeRecord(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_VolumeRecord_name(ctx, field)
+	case "app":
+		return ec.fieldContext_VolumeRecord_app(ctx, field)
+	case "every":
+		return ec.fieldContext_VolumeRecord_every(ctx, field)
+	case "backups":
+		return ec.fieldContext_VolumeRecord_backups(ctx, field)
+	case "attemptedAt":
+		return ec.fieldContext_VolumeRecord_attemptedAt(ctx, field)
+	case "failure":
+		return ec.fieldContext_VolumeRecord_failure(ctx, field)
+	case "verification":
+		return ec.fieldContext_VolumeRecord_verification(ctx, field)
+	case "kept":
+		return ec.fieldContext_VolumeRecord_kept(ctx, field)
+	case "revision":
+		return ec.fieldContext_VolumeRecord_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type VolumeRecord", field.Name)
+}
+
+func (ec *executionContext) childFields_VolumeRecordConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "edges":
+		return ec.fieldContext_VolumeRecordConnection_edges(ctx, field)
+	case "pageInfo":
+		return ec.fieldContext_VolumeRecordConnection_pageInfo(ctx, field)
+	case "totalCount":
+		return ec.fieldContext_VolumeRecordConnection_totalCount(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type VolumeRecordConnection", field.Name)
+}
+
+func (ec *executionContext) childFields_VolumeRecordEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "cursor":
+		return ec.fieldContext_VolumeRecordEdge_cursor(ctx, field)
+	case "node":
+		return ec.fieldContext_VolumeRecordEdge_node(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type VolumeRecordEdge", field.Name)
+}
+
+func (ec *executionContext) childFields_VolumeTask(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "job":
+		return ec.fieldContext_VolumeTask_job(ctx, field)
+	case "kind":
+		return ec.fieldContext_VolumeTask_kind(ctx, field)
+	case "volumes":
+		return ec.fieldContext_VolumeTask_volumes(ctx, field)
+	case "key":
+		return ec.fieldContext_VolumeTask_key(ctx, field)
+	case "now":
+		return ec.fieldContext_VolumeTask_now(ctx, field)
+	case "policy":
+		return ec.fieldContext_VolumeTask_policy(ctx, field)
+	case "service":
+		return ec.fieldContext_VolumeTask_service(ctx, field)
+	case "retain":
+		return ec.fieldContext_VolumeTask_retain(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type VolumeTask", field.Name)
 }
 
 func (ec *executionContext) childFields___Directive(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -14295,6 +16128,34 @@ func (ec *executionContext) field_Mutation_answerAgentRequest_args(ctx context.C
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (muster.AgentAnswerInput, error) {
 			return ec.unmarshalNAnswerAgentRequestInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAgentAnswerInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_backUpVolume_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (BackUpVolumeInput, error) {
+			return ec.unmarshalNBackUpVolumeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐBackUpVolumeInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_cancelVolumeJob_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (CancelVolumeJobInput, error) {
+			return ec.unmarshalNCancelVolumeJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelVolumeJobInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -14555,6 +16416,20 @@ func (ec *executionContext) field_Mutation_pullImage_args(ctx context.Context, r
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_recoverApp_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (muster.RecoverAppInput, error) {
+			return ec.unmarshalNRecoverAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRecoverAppInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_registerNode_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -14765,12 +16640,40 @@ func (ec *executionContext) field_Mutation_restartService_args(ctx context.Conte
 	return args, nil
 }
 
+func (ec *executionContext) field_Mutation_restoreVolume_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (muster.RestoreVolumeInput, error) {
+			return ec.unmarshalNRestoreVolumeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRestoreVolumeInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Mutation_resumeRollout_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (ResumeRolloutInput, error) {
 			return ec.unmarshalNResumeRolloutInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐResumeRolloutInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_revealVolumeBackupKey_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (RevealVolumeBackupKeyInput, error) {
+			return ec.unmarshalNRevealVolumeBackupKeyInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRevealVolumeBackupKeyInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -14855,6 +16758,48 @@ func (ec *executionContext) field_Mutation_scaleApp_args(ctx context.Context, ra
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (muster.ScaleAppInput, error) {
 			return ec.unmarshalNScaleAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐScaleAppInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_scanVolumeBackups_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (ScanVolumeBackupsInput, error) {
+			return ec.unmarshalNScanVolumeBackupsInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScanVolumeBackupsInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_scheduleVolumeBackups_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (ScheduleVolumeBackupsInput, error) {
+			return ec.unmarshalNScheduleVolumeBackupsInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScheduleVolumeBackupsInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_setVolumeBackupKey_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (SetVolumeBackupKeyInput, error) {
+			return ec.unmarshalNSetVolumeBackupKeyInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetVolumeBackupKeyInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -14981,6 +16926,20 @@ func (ec *executionContext) field_Mutation_verifyFeed_args(ctx context.Context, 
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (VerifyFeedInput, error) {
 			return ec.unmarshalNVerifyFeedInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐVerifyFeedInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_verifyVolumeBackup_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (VerifyVolumeBackupInput, error) {
+			return ec.unmarshalNVerifyVolumeBackupInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐVerifyVolumeBackupInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -15391,6 +17350,20 @@ func (ec *executionContext) field_Query_planApp_args(ctx context.Context, rawArg
 	return args, nil
 }
 
+func (ec *executionContext) field_Query_planDrain_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
+	return args, nil
+}
+
 func (ec *executionContext) field_Query_registrations_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -15492,6 +17465,78 @@ func (ec *executionContext) field_Query_storedLayers_args(ctx context.Context, r
 		return nil, err
 	}
 	args["digests"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_volumeJob_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_volumeJobs_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_volumeRecord_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "name",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNString2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["name"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_volumeRecords_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg1
 	return args, nil
 }
 
@@ -16980,6 +19025,72 @@ func (ec *executionContext) fieldContext_App_rollout(_ context.Context, field gr
 	return fc, nil
 }
 
+func (ec *executionContext) _App_backupPolicy(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_backupPolicy(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.App().BackupPolicy(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.BackupPolicy) graphql.Marshaler {
+			return ec.marshalNBackupPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐBackupPolicy(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_backupPolicy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "App",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_BackupPolicy(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _App_volumeRecords(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_volumeRecords(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.App().VolumeRecords(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.VolumeRecord) graphql.Marshaler {
+			return ec.marshalNVolumeRecord2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecordᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_volumeRecords(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "App",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeRecord(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _App_releases(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -18174,6 +20285,30 @@ func (ec *executionContext) fieldContext_Assignment_capabilities(_ context.Conte
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
 
+func (ec *executionContext) _Assignment_lease(ctx context.Context, field graphql.CollectedField, obj *muster.Assignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Assignment_lease(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Lease, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Assignment_lease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Duration")
+}
+
 func (ec *executionContext) _Assignments_epoch(ctx context.Context, field graphql.CollectedField, obj *muster.Assignments) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -18301,6 +20436,39 @@ func (ec *executionContext) _Assignments_removeVolumes(ctx context.Context, fiel
 
 func (ec *executionContext) fieldContext_Assignments_removeVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
+}
+
+func (ec *executionContext) _Assignments_volumeTasks(ctx context.Context, field graphql.CollectedField, obj *muster.Assignments) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Assignments_volumeTasks(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.VolumeTasks, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.VolumeTask) graphql.Marshaler {
+			return ec.marshalNVolumeTask2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTaskᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Assignments_volumeTasks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Assignments",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeTask(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _AuditConnection_edges(ctx context.Context, field graphql.CollectedField, obj *muster.AuditConnection) (ret graphql.Marshaler) {
@@ -18642,6 +20810,63 @@ func (ec *executionContext) fieldContext_AuditEntry_count(_ context.Context, fie
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "Int")
 }
 
+func (ec *executionContext) _BackUpVolumePayload_job(ctx context.Context, field graphql.CollectedField, obj *BackUpVolumePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackUpVolumePayload_job(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Job, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeJob) graphql.Marshaler {
+			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJob(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackUpVolumePayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "BackUpVolumePayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJob(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _BackUpVolumePayload_revision(ctx context.Context, field graphql.CollectedField, obj *BackUpVolumePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackUpVolumePayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackUpVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackUpVolumePayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _Backup_at(ctx context.Context, field graphql.CollectedField, obj *muster.Backup) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -18738,6 +20963,174 @@ func (ec *executionContext) fieldContext_Backup_target(_ context.Context, field 
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "String")
 }
 
+func (ec *executionContext) _BackupPolicy_every(ctx context.Context, field graphql.CollectedField, obj *muster.BackupPolicy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackupPolicy_every(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Every, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackupPolicy_every(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _BackupPolicy_keep(ctx context.Context, field graphql.CollectedField, obj *muster.BackupPolicy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackupPolicy_keep(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Keep, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackupPolicy_keep(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Int")
+}
+
+func (ec *executionContext) _BackupPolicy_keepDays(ctx context.Context, field graphql.CollectedField, obj *muster.BackupPolicy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackupPolicy_keepDays(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.KeepDays, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackupPolicy_keepDays(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Int")
+}
+
+func (ec *executionContext) _BackupPolicy_pause(ctx context.Context, field graphql.CollectedField, obj *muster.BackupPolicy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackupPolicy_pause(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Pause, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackupPolicy_pause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _BackupPolicy_before(ctx context.Context, field graphql.CollectedField, obj *muster.BackupPolicy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackupPolicy_before(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Before, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackupPolicy_before(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "String")
+}
+
+func (ec *executionContext) _BackupPolicy_after(ctx context.Context, field graphql.CollectedField, obj *muster.BackupPolicy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackupPolicy_after(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.After, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackupPolicy_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "String")
+}
+
+func (ec *executionContext) _BackupPolicy_verifyEvery(ctx context.Context, field graphql.CollectedField, obj *muster.BackupPolicy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_BackupPolicy_verifyEvery(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.VerifyEvery, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_BackupPolicy_verifyEvery(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
+}
+
 func (ec *executionContext) _Brake_state(ctx context.Context, field graphql.CollectedField, obj *muster.Condition) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -18832,6 +21225,63 @@ func (ec *executionContext) _Brake_releasesAt(ctx context.Context, field graphql
 
 func (ec *executionContext) fieldContext_Brake_releasesAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "Time")
+}
+
+func (ec *executionContext) _CancelVolumeJobPayload_job(ctx context.Context, field graphql.CollectedField, obj *CancelVolumeJobPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CancelVolumeJobPayload_job(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Job, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeJob) graphql.Marshaler {
+			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJob(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_CancelVolumeJobPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "CancelVolumeJobPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJob(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _CancelVolumeJobPayload_revision(ctx context.Context, field graphql.CollectedField, obj *CancelVolumeJobPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CancelVolumeJobPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_CancelVolumeJobPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("CancelVolumeJobPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _Capacity_cpuPercent(ctx context.Context, field graphql.CollectedField, obj *muster.Capacity) (ret graphql.Marshaler) {
@@ -21433,6 +23883,30 @@ func (ec *executionContext) _Drain_done(ctx context.Context, field graphql.Colle
 
 func (ec *executionContext) fieldContext_Drain_done(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
+}
+
+func (ec *executionContext) _Drain_removes(ctx context.Context, field graphql.CollectedField, obj *muster.Drain) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Drain_removes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Removes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Drain_removes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Drain", field, false, false, "Boolean")
 }
 
 func (ec *executionContext) _DrainNodePayload_node(ctx context.Context, field graphql.CollectedField, obj *DrainNodePayload) (ret graphql.Marshaler) {
@@ -25107,6 +27581,150 @@ func (ec *executionContext) fieldContext_InstanceTypeInfo_memLimitMb(_ context.C
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "Int")
 }
 
+func (ec *executionContext) _JobVolume_name(ctx context.Context, field graphql.CollectedField, obj *muster.JobVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobVolume_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
+}
+
+func (ec *executionContext) _JobVolume_backup(ctx context.Context, field graphql.CollectedField, obj *muster.JobVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobVolume_backup(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Backup, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobVolume_backup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
+}
+
+func (ec *executionContext) _JobVolume_dataAt(ctx context.Context, field graphql.CollectedField, obj *muster.JobVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobVolume_dataAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.DataAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobVolume_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "Time")
+}
+
+func (ec *executionContext) _JobVolume_as(ctx context.Context, field graphql.CollectedField, obj *muster.JobVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobVolume_as(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.As, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobVolume_as(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
+}
+
+func (ec *executionContext) _JobVolume_keptAs(ctx context.Context, field graphql.CollectedField, obj *muster.JobVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobVolume_keptAs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.KeptAs, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobVolume_keptAs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
+}
+
+func (ec *executionContext) _JobVolume_temporary(ctx context.Context, field graphql.CollectedField, obj *muster.JobVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobVolume_temporary(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Temporary, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobVolume_temporary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
+}
+
 func (ec *executionContext) _JoinNodePayload_nodeUid(ctx context.Context, field graphql.CollectedField, obj *muster.Joined) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -25426,6 +28044,54 @@ func (ec *executionContext) _JoinToken_expiresAt(ctx context.Context, field grap
 
 func (ec *executionContext) fieldContext_JoinToken_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Time")
+}
+
+func (ec *executionContext) _KeptVolume_name(ctx context.Context, field graphql.CollectedField, obj *muster.KeptVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_KeptVolume_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_KeptVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("KeptVolume", field, false, false, "String")
+}
+
+func (ec *executionContext) _KeptVolume_node(ctx context.Context, field graphql.CollectedField, obj *muster.KeptVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_KeptVolume_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_KeptVolume_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("KeptVolume", field, false, false, "ID")
 }
 
 func (ec *executionContext) _KeyScope_nodes(ctx context.Context, field graphql.CollectedField, obj *muster.KeyScope) (ret graphql.Marshaler) {
@@ -26095,6 +28761,150 @@ func (ec *executionContext) _LogoutRegistryPayload_revision(ctx context.Context,
 
 func (ec *executionContext) fieldContext_LogoutRegistryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogoutRegistryPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _Move_instance(ctx context.Context, field graphql.CollectedField, obj *muster.Move) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Move_instance(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Instance, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.InstanceID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Move_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Move", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Move_name(ctx context.Context, field graphql.CollectedField, obj *muster.Move) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Move_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Move_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
+}
+
+func (ec *executionContext) _Move_app(ctx context.Context, field graphql.CollectedField, obj *muster.Move) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Move_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Move_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
+}
+
+func (ec *executionContext) _Move_action(ctx context.Context, field graphql.CollectedField, obj *muster.Move) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Move_action(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Action, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.MoveAction) graphql.Marshaler {
+			return ec.marshalNMoveAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMoveAction(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Move_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Move", field, false, false, "MoveAction")
+}
+
+func (ec *executionContext) _Move_node(ctx context.Context, field graphql.CollectedField, obj *muster.Move) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Move_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Move_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Move", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Move_reason(ctx context.Context, field graphql.CollectedField, obj *muster.Move) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Move_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Move_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
 }
 
 func (ec *executionContext) _Mutation_registerNode(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
@@ -27351,6 +30161,573 @@ func (ec *executionContext) fieldContext_Mutation_logoutRegistry(ctx context.Con
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Mutation_logoutRegistry_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_backUpVolume(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_backUpVolume(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().BackUpVolume(ctx, fc.Args["input"].(BackUpVolumeInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *BackUpVolumePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *BackUpVolumePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *BackUpVolumePayload) graphql.Marshaler {
+			return ec.marshalOBackUpVolumePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐBackUpVolumePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_backUpVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_BackUpVolumePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_backUpVolume_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_restoreVolume(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_restoreVolume(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RestoreVolume(ctx, fc.Args["input"].(muster.RestoreVolumeInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RestoreVolumePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RestoreVolumePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RestoreVolumePayload) graphql.Marshaler {
+			return ec.marshalORestoreVolumePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestoreVolumePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_restoreVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RestoreVolumePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_restoreVolume_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_verifyVolumeBackup(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_verifyVolumeBackup(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().VerifyVolumeBackup(ctx, fc.Args["input"].(VerifyVolumeBackupInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *VerifyVolumeBackupPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *VerifyVolumeBackupPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *VerifyVolumeBackupPayload) graphql.Marshaler {
+			return ec.marshalOVerifyVolumeBackupPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐVerifyVolumeBackupPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_verifyVolumeBackup(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VerifyVolumeBackupPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_verifyVolumeBackup_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_scanVolumeBackups(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_scanVolumeBackups(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().ScanVolumeBackups(ctx, fc.Args["input"].(ScanVolumeBackupsInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *ScanVolumeBackupsPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *ScanVolumeBackupsPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *ScanVolumeBackupsPayload) graphql.Marshaler {
+			return ec.marshalOScanVolumeBackupsPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScanVolumeBackupsPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_scanVolumeBackups(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ScanVolumeBackupsPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_scanVolumeBackups_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_cancelVolumeJob(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_cancelVolumeJob(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().CancelVolumeJob(ctx, fc.Args["input"].(CancelVolumeJobInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *CancelVolumeJobPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *CancelVolumeJobPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *CancelVolumeJobPayload) graphql.Marshaler {
+			return ec.marshalOCancelVolumeJobPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelVolumeJobPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_cancelVolumeJob(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_CancelVolumeJobPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_cancelVolumeJob_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_scheduleVolumeBackups(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_scheduleVolumeBackups(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().ScheduleVolumeBackups(ctx, fc.Args["input"].(ScheduleVolumeBackupsInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *ScheduleVolumeBackupsPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *ScheduleVolumeBackupsPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *ScheduleVolumeBackupsPayload) graphql.Marshaler {
+			return ec.marshalOScheduleVolumeBackupsPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScheduleVolumeBackupsPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_scheduleVolumeBackups(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ScheduleVolumeBackupsPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_scheduleVolumeBackups_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_recoverApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_recoverApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RecoverApp(ctx, fc.Args["input"].(muster.RecoverAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RecoverAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RecoverAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RecoverAppPayload) graphql.Marshaler {
+			return ec.marshalORecoverAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRecoverAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_recoverApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RecoverAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_recoverApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_setVolumeBackupKey(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_setVolumeBackupKey(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().SetVolumeBackupKey(ctx, fc.Args["input"].(SetVolumeBackupKeyInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal *SetVolumeBackupKeyPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *SetVolumeBackupKeyPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *SetVolumeBackupKeyPayload) graphql.Marshaler {
+			return ec.marshalOSetVolumeBackupKeyPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetVolumeBackupKeyPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_setVolumeBackupKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_SetVolumeBackupKeyPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_setVolumeBackupKey_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_revealVolumeBackupKey(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_revealVolumeBackupKey(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RevealVolumeBackupKey(ctx, fc.Args["input"].(RevealVolumeBackupKeyInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal *RevealVolumeBackupKeyPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RevealVolumeBackupKeyPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RevealVolumeBackupKeyPayload) graphql.Marshaler {
+			return ec.marshalORevealVolumeBackupKeyPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRevealVolumeBackupKeyPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_revealVolumeBackupKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RevealVolumeBackupKeyPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_revealVolumeBackupKey_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -32748,6 +36125,321 @@ func (ec *executionContext) fieldContext_Query_registrations(ctx context.Context
 	return fc, nil
 }
 
+func (ec *executionContext) _Query_planDrain(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_planDrain(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().PlanDrain(ctx, fc.Args["id"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal []*muster.Move
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal []*muster.Move
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Move) graphql.Marshaler {
+			return ec.marshalOMove2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐMoveᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_planDrain(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Move(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_planDrain_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_volumeRecord(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_volumeRecord(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().VolumeRecord(ctx, fc.Args["name"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.VolumeRecord
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.VolumeRecord
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeRecord) graphql.Marshaler {
+			return ec.marshalOVolumeRecord2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecord(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_volumeRecord(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeRecord(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_volumeRecord_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_volumeRecords(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_volumeRecords(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().VolumeRecords(ctx, fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.VolumeRecordConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.VolumeRecordConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeRecordConnection) graphql.Marshaler {
+			return ec.marshalOVolumeRecordConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecordConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_volumeRecords(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeRecordConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_volumeRecords_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_volumeJob(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_volumeJob(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().VolumeJob(ctx, fc.Args["id"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.VolumeJob
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.VolumeJob
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeJob) graphql.Marshaler {
+			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJob(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_volumeJob(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJob(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_volumeJob_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_volumeJobs(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_volumeJobs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().VolumeJobs(ctx, fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.VolumeJobConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.VolumeJobConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeJobConnection) graphql.Marshaler {
+			return ec.marshalOVolumeJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_volumeJobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJobConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_volumeJobs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Query_volumes(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -33469,6 +37161,96 @@ func (ec *executionContext) fieldContext_Query___schema(_ context.Context, field
 		},
 	}
 	return fc, nil
+}
+
+func (ec *executionContext) _RecoverAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *RecoverAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RecoverAppPayload_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RecoverAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RecoverAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RecoverAppPayload_jobs(ctx context.Context, field graphql.CollectedField, obj *RecoverAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RecoverAppPayload_jobs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Jobs, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.VolumeJob) graphql.Marshaler {
+			return ec.marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RecoverAppPayload_jobs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RecoverAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJob(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RecoverAppPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RecoverAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RecoverAppPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RecoverAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RecoverAppPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _Refusal_node(ctx context.Context, field graphql.CollectedField, obj *muster.Refusal) (ret graphql.Marshaler) {
@@ -35166,6 +38948,54 @@ func (ec *executionContext) fieldContext_Release_beforeDeploy(_ context.Context,
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
 
+func (ec *executionContext) _Release_exclusive(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_exclusive(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Exclusive, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_exclusive(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Release_onePerNode(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_onePerNode(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.OnePerNode, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_onePerNode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "Boolean")
+}
+
 func (ec *executionContext) _Release_actor(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -36783,6 +40613,63 @@ func (ec *executionContext) fieldContext_RestartServicePayload_revision(_ contex
 	return graphql.NewScalarFieldContext("RestartServicePayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _RestoreVolumePayload_job(ctx context.Context, field graphql.CollectedField, obj *RestoreVolumePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RestoreVolumePayload_job(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Job, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeJob) graphql.Marshaler {
+			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJob(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RestoreVolumePayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RestoreVolumePayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJob(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RestoreVolumePayload_revision(ctx context.Context, field graphql.CollectedField, obj *RestoreVolumePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RestoreVolumePayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RestoreVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RestoreVolumePayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _ResumeRolloutPayload_app(ctx context.Context, field graphql.CollectedField, obj *ResumeRolloutPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -36838,6 +40725,54 @@ func (ec *executionContext) _ResumeRolloutPayload_revision(ctx context.Context, 
 
 func (ec *executionContext) fieldContext_ResumeRolloutPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ResumeRolloutPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _RevealVolumeBackupKeyPayload_key(ctx context.Context, field graphql.CollectedField, obj *RevealVolumeBackupKeyPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RevealVolumeBackupKeyPayload_key(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Key, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *string) graphql.Marshaler {
+			return ec.marshalOString2ᚖstring(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_RevealVolumeBackupKeyPayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RevealVolumeBackupKeyPayload", field, false, false, "String")
+}
+
+func (ec *executionContext) _RevealVolumeBackupKeyPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RevealVolumeBackupKeyPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RevealVolumeBackupKeyPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RevealVolumeBackupKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RevealVolumeBackupKeyPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _RevokeAccessKeyPayload_accessKey(ctx context.Context, field graphql.CollectedField, obj *RevokeAccessKeyPayload) (ret graphql.Marshaler) {
@@ -37342,6 +41277,120 @@ func (ec *executionContext) _ScaleAppPayload_revision(ctx context.Context, field
 
 func (ec *executionContext) fieldContext_ScaleAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ScaleAppPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _ScanVolumeBackupsPayload_job(ctx context.Context, field graphql.CollectedField, obj *ScanVolumeBackupsPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ScanVolumeBackupsPayload_job(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Job, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeJob) graphql.Marshaler {
+			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJob(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ScanVolumeBackupsPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ScanVolumeBackupsPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJob(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ScanVolumeBackupsPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ScanVolumeBackupsPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ScanVolumeBackupsPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ScanVolumeBackupsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ScanVolumeBackupsPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _ScheduleVolumeBackupsPayload_record(ctx context.Context, field graphql.CollectedField, obj *ScheduleVolumeBackupsPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ScheduleVolumeBackupsPayload_record(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Record, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeRecord) graphql.Marshaler {
+			return ec.marshalOVolumeRecord2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecord(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_ScheduleVolumeBackupsPayload_record(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ScheduleVolumeBackupsPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeRecord(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ScheduleVolumeBackupsPayload_revision(ctx context.Context, field graphql.CollectedField, obj *ScheduleVolumeBackupsPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ScheduleVolumeBackupsPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ScheduleVolumeBackupsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("ScheduleVolumeBackupsPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _ServerInfo_version(ctx context.Context, field graphql.CollectedField, obj *muster.ServerInfo) (ret graphql.Marshaler) {
@@ -39813,6 +43862,54 @@ func (ec *executionContext) fieldContext_ServiceEdge_node(_ context.Context, fie
 	return fc, nil
 }
 
+func (ec *executionContext) _SetVolumeBackupKeyPayload_key(ctx context.Context, field graphql.CollectedField, obj *SetVolumeBackupKeyPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SetVolumeBackupKeyPayload_key(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Key, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *string) graphql.Marshaler {
+			return ec.marshalOString2ᚖstring(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_SetVolumeBackupKeyPayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SetVolumeBackupKeyPayload", field, false, false, "String")
+}
+
+func (ec *executionContext) _SetVolumeBackupKeyPayload_revision(ctx context.Context, field graphql.CollectedField, obj *SetVolumeBackupKeyPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_SetVolumeBackupKeyPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_SetVolumeBackupKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("SetVolumeBackupKeyPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _StartAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *StartAppPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -41124,6 +45221,174 @@ func (ec *executionContext) fieldContext_Usage_at(_ context.Context, field graph
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Time")
 }
 
+func (ec *executionContext) _Verification_restorable(ctx context.Context, field graphql.CollectedField, obj *muster.Verification) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Verification_restorable(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Restorable, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Verification_restorable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Verification", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Verification_checked(ctx context.Context, field graphql.CollectedField, obj *muster.Verification) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Verification_checked(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Checked, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Verification_checked(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Verification", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Verification_backup(ctx context.Context, field graphql.CollectedField, obj *muster.Verification) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Verification_backup(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Backup, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Verification_backup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Verification", field, false, false, "String")
+}
+
+func (ec *executionContext) _Verification_dataAt(ctx context.Context, field graphql.CollectedField, obj *muster.Verification) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Verification_dataAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.DataAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Verification_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Verification", field, false, false, "Time")
+}
+
+func (ec *executionContext) _Verification_at(ctx context.Context, field graphql.CollectedField, obj *muster.Verification) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Verification_at(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.At, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Verification_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Verification", field, false, false, "Time")
+}
+
+func (ec *executionContext) _Verification_took(ctx context.Context, field graphql.CollectedField, obj *muster.Verification) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Verification_took(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Took, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Verification_took(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Verification", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _Verification_reason(ctx context.Context, field graphql.CollectedField, obj *muster.Verification) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Verification_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Verification_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Verification", field, false, false, "String")
+}
+
 func (ec *executionContext) _VerifyFeedPayload_findings(ctx context.Context, field graphql.CollectedField, obj *VerifyFeedPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -41155,6 +45420,63 @@ func (ec *executionContext) fieldContext_VerifyFeedPayload_findings(_ context.Co
 		},
 	}
 	return fc, nil
+}
+
+func (ec *executionContext) _VerifyVolumeBackupPayload_job(ctx context.Context, field graphql.CollectedField, obj *VerifyVolumeBackupPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VerifyVolumeBackupPayload_job(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Job, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeJob) graphql.Marshaler {
+			return ec.marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJob(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_VerifyVolumeBackupPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VerifyVolumeBackupPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJob(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VerifyVolumeBackupPayload_revision(ctx context.Context, field graphql.CollectedField, obj *VerifyVolumeBackupPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VerifyVolumeBackupPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VerifyVolumeBackupPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VerifyVolumeBackupPayload", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _Volume_name(ctx context.Context, field graphql.CollectedField, obj *muster.Volume) (ret graphql.Marshaler) {
@@ -41269,6 +45591,78 @@ func (ec *executionContext) fieldContext_Volume_instances(_ context.Context, fie
 		},
 	}
 	return fc, nil
+}
+
+func (ec *executionContext) _VolumeBackup_id(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeBackup) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeBackup_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeBackup_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeBackup_at(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeBackup) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeBackup_at(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.At, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeBackup_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Time")
+}
+
+func (ec *executionContext) _VolumeBackup_size(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeBackup) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeBackup_size(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Size, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeBackup_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Int64")
 }
 
 func (ec *executionContext) _VolumeConnection_edges(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeConnection) (ret graphql.Marshaler) {
@@ -41418,6 +45812,450 @@ func (ec *executionContext) fieldContext_VolumeEdge_node(_ context.Context, fiel
 	return fc, nil
 }
 
+func (ec *executionContext) _VolumeJob_id(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJob_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNID2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJob_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ID")
+}
+
+func (ec *executionContext) _VolumeJob_kind(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJob_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Kind, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.VolumeJobKind) graphql.Marshaler {
+			return ec.marshalNVolumeJobKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobKind(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJob_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "VolumeJobKind")
+}
+
+func (ec *executionContext) _VolumeJob_status(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJob_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.VolumeJobStatus) graphql.Marshaler {
+			return ec.marshalNVolumeJobStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobStatus(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJob_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "VolumeJobStatus")
+}
+
+func (ec *executionContext) _VolumeJob_statusReason(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJob_statusReason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StatusReason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJob_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeJob_node(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJob_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJob_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ID")
+}
+
+func (ec *executionContext) _VolumeJob_appId(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJob_appId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AppID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.AppID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJob_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ID")
+}
+
+func (ec *executionContext) _VolumeJob_volumes(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJob_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.JobVolume) graphql.Marshaler {
+			return ec.marshalNJobVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐJobVolumeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJob_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeJob",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_JobVolume(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeJob_paused(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJob_paused(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Paused, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJob_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _VolumeJob_createdAt(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJob_createdAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CreatedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJob_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Time")
+}
+
+func (ec *executionContext) _VolumeJob_startedAt(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJob_startedAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StartedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJob_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Time")
+}
+
+func (ec *executionContext) _VolumeJob_endedAt(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJob_endedAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.EndedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJob_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Time")
+}
+
+func (ec *executionContext) _VolumeJob_revision(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJob) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJob_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJob_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _VolumeJobConnection_edges(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJobConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJobConnection_edges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Edges, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.VolumeJobEdge) graphql.Marshaler {
+			return ec.marshalNVolumeJobEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobEdgeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJobConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeJobConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJobEdge(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeJobConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJobConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJobConnection_pageInfo(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PageInfo, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.PageInfo) graphql.Marshaler {
+			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPageInfo(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJobConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeJobConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PageInfo(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeJobConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJobConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJobConnection_totalCount(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TotalCount(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJobConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJobConnection", field, true, false, "Int")
+}
+
+func (ec *executionContext) _VolumeJobEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJobEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJobEdge_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJobEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeJobEdge", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeJobEdge_node(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeJobEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeJobEdge_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeJob) graphql.Marshaler {
+			return ec.marshalNVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJob(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeJobEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeJobEdge",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJob(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _VolumeMount_name(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeMount) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -41512,6 +46350,606 @@ func (ec *executionContext) _VolumeMount_readOnly(ctx context.Context, field gra
 
 func (ec *executionContext) fieldContext_VolumeMount_readOnly(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _VolumeRecord_name(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecord) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecord_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecord_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeRecord_app(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecord) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecord_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.App, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecord_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeRecord_every(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecord) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecord_every(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Every, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecord_every(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _VolumeRecord_backups(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecord) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecord_backups(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Backups, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.VolumeBackup) graphql.Marshaler {
+			return ec.marshalNVolumeBackup2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackupᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecord_backups(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeRecord",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeBackup(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeRecord_attemptedAt(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecord) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecord_attemptedAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AttemptedAt, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecord_attemptedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Time")
+}
+
+func (ec *executionContext) _VolumeRecord_failure(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecord) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecord_failure(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Failure, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecord_failure(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeRecord_verification(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecord) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecord_verification(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Verification, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Verification) graphql.Marshaler {
+			return ec.marshalOVerification2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVerification(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecord_verification(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeRecord",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Verification(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeRecord_kept(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecord) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecord_kept(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Kept, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.KeptVolume) graphql.Marshaler {
+			return ec.marshalNKeptVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐKeptVolumeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecord_kept(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeRecord",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_KeptVolume(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeRecord_revision(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecord) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecord_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecord_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _VolumeRecordConnection_edges(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecordConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecordConnection_edges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Edges, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.VolumeRecordEdge) graphql.Marshaler {
+			return ec.marshalNVolumeRecordEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecordEdgeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecordConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeRecordConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeRecordEdge(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeRecordConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecordConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecordConnection_pageInfo(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PageInfo, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.PageInfo) graphql.Marshaler {
+			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPageInfo(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecordConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeRecordConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PageInfo(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeRecordConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecordConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecordConnection_totalCount(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TotalCount(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecordConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeRecordConnection", field, true, false, "Int")
+}
+
+func (ec *executionContext) _VolumeRecordEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecordEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecordEdge_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecordEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeRecordEdge", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeRecordEdge_node(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecordEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecordEdge_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeRecord) graphql.Marshaler {
+			return ec.marshalNVolumeRecord2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecord(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecordEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeRecordEdge",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeRecord(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeTask_job(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeTask) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeTask_job(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Job, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNID2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeTask_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "ID")
+}
+
+func (ec *executionContext) _VolumeTask_kind(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeTask) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeTask_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Kind, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.VolumeTaskKind) graphql.Marshaler {
+			return ec.marshalNVolumeTaskKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTaskKind(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeTask_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "VolumeTaskKind")
+}
+
+func (ec *executionContext) _VolumeTask_volumes(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeTask) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeTask_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.JobVolume) graphql.Marshaler {
+			return ec.marshalNJobVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐJobVolumeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeTask_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeTask",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_JobVolume(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeTask_key(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeTask) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeTask_key(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Key, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeTask_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeTask_now(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeTask) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeTask_now(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Now, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeTask_now(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "Time")
+}
+
+func (ec *executionContext) _VolumeTask_policy(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeTask) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeTask_policy(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Policy, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.BackupPolicy) graphql.Marshaler {
+			return ec.marshalOBackupPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐBackupPolicy(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeTask_policy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "VolumeTask",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_BackupPolicy(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeTask_service(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeTask) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeTask_service(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Service, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.ServiceID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐServiceID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeTask_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "ID")
+}
+
+func (ec *executionContext) _VolumeTask_retain(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeTask) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeTask_retain(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Retain, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeTask_retain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
 }
 
 func (ec *executionContext) ___Directive_name(ctx context.Context, field graphql.CollectedField, obj *introspection.Directive) (ret graphql.Marshaler) {
@@ -42911,6 +48349,90 @@ func UnmarshalAuditFilter(ctx context.Context, raw any) (muster.AuditFilter, err
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputBackUpVolumeInput(ctx context.Context, obj any) (BackUpVolumeInput, error) {
+	var it BackUpVolumeInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalBackUpVolumeInput unmarshals raw into the BackUpVolumeInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalBackUpVolumeInput(ctx context.Context, raw any) (BackUpVolumeInput, error) {
+	var out BackUpVolumeInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "BackUpVolumeInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputCancelVolumeJobInput(ctx context.Context, obj any) (CancelVolumeJobInput, error) {
+	var it CancelVolumeJobInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"id"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNID2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalCancelVolumeJobInput unmarshals raw into the CancelVolumeJobInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalCancelVolumeJobInput(ctx context.Context, raw any) (CancelVolumeJobInput, error) {
+	var out CancelVolumeJobInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "CancelVolumeJobInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputCheckInput(ctx context.Context, obj any) (muster.Check, error) {
 	var it muster.Check
 	if obj == nil {
@@ -43429,7 +48951,7 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 		asMap["requestId"] = ""
 	}
 
-	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "surge", "unavailable", "deadline", "env", "removeEnv", "reset", "replace", "requestId"}
+	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "exclusive", "onePerNode", "surge", "unavailable", "deadline", "backupEvery", "backupKeep", "backupKeepDays", "backupPause", "beforeBackup", "afterBackup", "verifyEvery", "env", "removeEnv", "reset", "replace", "requestId"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -43646,6 +49168,20 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 				return it, err
 			}
 			it.BeforeDeploy = data
+		case "exclusive":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("exclusive"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Exclusive = data
+		case "onePerNode":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("onePerNode"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.OnePerNode = data
 		case "surge":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("surge"))
 			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
@@ -43667,6 +49203,55 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 				return it, err
 			}
 			it.Deadline = data
+		case "backupEvery":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("backupEvery"))
+			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.BackupEvery = data
+		case "backupKeep":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("backupKeep"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.BackupKeep = data
+		case "backupKeepDays":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("backupKeepDays"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.BackupKeepDays = data
+		case "backupPause":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("backupPause"))
+			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.BackupPause = data
+		case "beforeBackup":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("beforeBackup"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.BeforeBackup = data
+		case "afterBackup":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("afterBackup"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.AfterBackup = data
+		case "verifyEvery":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("verifyEvery"))
+			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.VerifyEvery = data
 		case "env":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("env"))
 			data, err := ec.unmarshalOMap2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMap(ctx, v)
@@ -45528,6 +51113,69 @@ func UnmarshalPullImageInput(ctx context.Context, raw any) (muster.PullImageInpu
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputRecoverAppInput(ctx context.Context, obj any) (muster.RecoverAppInput, error) {
+	var it muster.RecoverAppInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"id", "backup", "nodeId", "empty"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		case "backup":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("backup"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Backup = data
+		case "nodeId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("nodeId"))
+			data, err := ec.unmarshalOID2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.NodeID = data
+		case "empty":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("empty"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Empty = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRecoverAppInput unmarshals raw into the RecoverAppInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRecoverAppInput(ctx context.Context, raw any) (muster.RecoverAppInput, error) {
+	var out muster.RecoverAppInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RecoverAppInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputRegisterInput(ctx context.Context, obj any) (muster.RegisterInput, error) {
 	var it muster.RegisterInput
 	if obj == nil {
@@ -46266,7 +51914,7 @@ func (ec *executionContext) unmarshalInputRemoveNodeInput(ctx context.Context, o
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"id"}
+	fieldsInOrder := [...]string{"id", "moveReplicas"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -46280,6 +51928,13 @@ func (ec *executionContext) unmarshalInputRemoveNodeInput(ctx context.Context, o
 				return it, err
 			}
 			it.ID = data
+		case "moveReplicas":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("moveReplicas"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.MoveReplicas = data
 		}
 	}
 	return it, nil
@@ -46508,7 +52163,7 @@ func (ec *executionContext) unmarshalInputReportInstancesInput(ctx context.Conte
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"uid", "incarnation", "sequence", "epoch", "appliedRevision", "images", "volumes", "features", "instances"}
+	fieldsInOrder := [...]string{"uid", "incarnation", "sequence", "epoch", "appliedRevision", "images", "volumes", "features", "instances", "volumeTasks"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -46578,6 +52233,13 @@ func (ec *executionContext) unmarshalInputReportInstancesInput(ctx context.Conte
 				return it, err
 			}
 			it.Instances = data
+		case "volumeTasks":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volumeTasks"))
+			data, err := ec.unmarshalOVolumeTaskResultInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTaskResultᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.VolumeTasks = data
 		}
 	}
 	return it, nil
@@ -46828,6 +52490,69 @@ func UnmarshalRestartServiceInput(ctx context.Context, raw any) (RestartServiceI
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputRestoreVolumeInput(ctx context.Context, obj any) (muster.RestoreVolumeInput, error) {
+	var it muster.RestoreVolumeInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name", "backup", "as", "nodeId"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "backup":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("backup"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Backup = data
+		case "as":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("as"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.As = data
+		case "nodeId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("nodeId"))
+			data, err := ec.unmarshalOID2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.NodeID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRestoreVolumeInput unmarshals raw into the RestoreVolumeInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRestoreVolumeInput(ctx context.Context, raw any) (muster.RestoreVolumeInput, error) {
+	var out muster.RestoreVolumeInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RestoreVolumeInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputResumeRolloutInput(ctx context.Context, obj any) (ResumeRolloutInput, error) {
 	var it ResumeRolloutInput
 	if obj == nil {
@@ -46867,6 +52592,48 @@ func (ec *executionContext) unmarshalInputResumeRolloutInput(ctx context.Context
 func UnmarshalResumeRolloutInput(ctx context.Context, raw any) (ResumeRolloutInput, error) {
 	var out ResumeRolloutInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "ResumeRolloutInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputRevealVolumeBackupKeyInput(ctx context.Context, obj any) (RevealVolumeBackupKeyInput, error) {
+	var it RevealVolumeBackupKeyInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"reason"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "reason":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("reason"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Reason = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRevealVolumeBackupKeyInput unmarshals raw into the RevealVolumeBackupKeyInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRevealVolumeBackupKeyInput(ctx context.Context, raw any) (RevealVolumeBackupKeyInput, error) {
+	var out RevealVolumeBackupKeyInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RevealVolumeBackupKeyInput", raw, &out)
 	return out, err
 }
 
@@ -47161,6 +52928,97 @@ func UnmarshalScaleAppInput(ctx context.Context, raw any) (muster.ScaleAppInput,
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputScanVolumeBackupsInput(ctx context.Context, obj any) (ScanVolumeBackupsInput, error) {
+	var it ScanVolumeBackupsInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalScanVolumeBackupsInput unmarshals raw into the ScanVolumeBackupsInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalScanVolumeBackupsInput(ctx context.Context, raw any) (ScanVolumeBackupsInput, error) {
+	var out ScanVolumeBackupsInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "ScanVolumeBackupsInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputScheduleVolumeBackupsInput(ctx context.Context, obj any) (ScheduleVolumeBackupsInput, error) {
+	var it ScheduleVolumeBackupsInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name", "every"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "every":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("every"))
+			data, err := ec.unmarshalNDuration2timeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Every = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalScheduleVolumeBackupsInput unmarshals raw into the ScheduleVolumeBackupsInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalScheduleVolumeBackupsInput(ctx context.Context, raw any) (ScheduleVolumeBackupsInput, error) {
+	var out ScheduleVolumeBackupsInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "ScheduleVolumeBackupsInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputServiceFilter(ctx context.Context, obj any) (muster.ServiceFilter, error) {
 	var it muster.ServiceFilter
 	if obj == nil {
@@ -47373,6 +53231,55 @@ func (ec *executionContext) unmarshalInputServiceReportInput(ctx context.Context
 func UnmarshalServiceReportInput(ctx context.Context, raw any) (muster.ServiceReportInput, error) {
 	var out muster.ServiceReportInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "ServiceReportInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputSetVolumeBackupKeyInput(ctx context.Context, obj any) (SetVolumeBackupKeyInput, error) {
+	var it SetVolumeBackupKeyInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"key", "replace"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "key":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("key"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Key = data
+		case "replace":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("replace"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Replace = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalSetVolumeBackupKeyInput unmarshals raw into the SetVolumeBackupKeyInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalSetVolumeBackupKeyInput(ctx context.Context, raw any) (SetVolumeBackupKeyInput, error) {
+	var out SetVolumeBackupKeyInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "SetVolumeBackupKeyInput", raw, &out)
 	return out, err
 }
 
@@ -47814,6 +53721,104 @@ func UnmarshalVerifyFeedInput(ctx context.Context, raw any) (VerifyFeedInput, er
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputVerifyVolumeBackupInput(ctx context.Context, obj any) (VerifyVolumeBackupInput, error) {
+	var it VerifyVolumeBackupInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalVerifyVolumeBackupInput unmarshals raw into the VerifyVolumeBackupInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalVerifyVolumeBackupInput(ctx context.Context, raw any) (VerifyVolumeBackupInput, error) {
+	var out VerifyVolumeBackupInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "VerifyVolumeBackupInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputVolumeBackupInput(ctx context.Context, obj any) (muster.VolumeBackup, error) {
+	var it muster.VolumeBackup
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"id", "at", "size"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		case "at":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("at"))
+			data, err := ec.unmarshalNTime2timeᚐTime(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.At = data
+		case "size":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("size"))
+			data, err := ec.unmarshalNInt642int64(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Size = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalVolumeBackupInput unmarshals raw into the VolumeBackupInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalVolumeBackupInput(ctx context.Context, raw any) (muster.VolumeBackup, error) {
+	var out muster.VolumeBackup
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "VolumeBackupInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputVolumeMountInput(ctx context.Context, obj any) (muster.VolumeMount, error) {
 	var it muster.VolumeMount
 	if obj == nil {
@@ -47884,6 +53889,132 @@ func (ec *executionContext) unmarshalInputVolumeMountInput(ctx context.Context, 
 func UnmarshalVolumeMountInput(ctx context.Context, raw any) (muster.VolumeMount, error) {
 	var out muster.VolumeMount
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "VolumeMountInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputVolumeResultInput(ctx context.Context, obj any) (muster.VolumeResult, error) {
+	var it muster.VolumeResult
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name", "backup", "backups"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "backup":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("backup"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Backup = data
+		case "backups":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("backups"))
+			data, err := ec.unmarshalOVolumeBackupInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackupᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Backups = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalVolumeResultInput unmarshals raw into the VolumeResultInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalVolumeResultInput(ctx context.Context, raw any) (muster.VolumeResult, error) {
+	var out muster.VolumeResult
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "VolumeResultInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputVolumeTaskResultInput(ctx context.Context, obj any) (muster.VolumeTaskResult, error) {
+	var it muster.VolumeTaskResult
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"job", "kind", "failure", "pausedMs", "volumes"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "job":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("job"))
+			data, err := ec.unmarshalNID2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Job = data
+		case "kind":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("kind"))
+			data, err := ec.unmarshalNVolumeTaskKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTaskKind(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Kind = data
+		case "failure":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("failure"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Failure = data
+		case "pausedMs":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("pausedMs"))
+			data, err := ec.unmarshalNInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.PausedMs = data
+		case "volumes":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volumes"))
+			data, err := ec.unmarshalOVolumeResultInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeResultᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Volumes = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalVolumeTaskResultInput unmarshals raw into the VolumeTaskResultInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalVolumeTaskResultInput(ctx context.Context, raw any) (muster.VolumeTaskResult, error) {
+	var out muster.VolumeTaskResult
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "VolumeTaskResultInput", raw, &out)
 	return out, err
 }
 
@@ -48286,6 +54417,18 @@ func (ec *executionContext) _App(ctx context.Context, sel ast.SelectionSet, obj 
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
+		case "backupPolicy":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._App_backupPolicy(ctx, field, obj)
+				})
+		case "volumeRecords":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._App_volumeRecords(ctx, field, obj)
+				})
 		case "releases":
 			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
 				true, true,
@@ -48658,6 +54801,11 @@ func (ec *executionContext) _Assignment(ctx context.Context, sel ast.SelectionSe
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "lease":
+			out.Values[i] = ec._Assignment_lease(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -48708,6 +54856,11 @@ func (ec *executionContext) _Assignments(ctx context.Context, sel ast.SelectionS
 			}
 		case "removeVolumes":
 			out.Values[i] = ec._Assignments_removeVolumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumeTasks":
+			out.Values[i] = ec._Assignments_volumeTasks(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -48877,6 +55030,44 @@ func (ec *executionContext) _AuditEntry(ctx context.Context, sel ast.SelectionSe
 	return out
 }
 
+var backUpVolumePayloadImplementors = []string{"BackUpVolumePayload"}
+
+func (ec *executionContext) _BackUpVolumePayload(ctx context.Context, sel ast.SelectionSet, obj *BackUpVolumePayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, backUpVolumePayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("BackUpVolumePayload")
+		case "job":
+			out.Values[i] = ec._BackUpVolumePayload_job(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._BackUpVolumePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var backupImplementors = []string{"Backup"}
 
 func (ec *executionContext) _Backup(ctx context.Context, sel ast.SelectionSet, obj *muster.Backup) graphql.Marshaler {
@@ -48905,6 +55096,69 @@ func (ec *executionContext) _Backup(ctx context.Context, sel ast.SelectionSet, o
 			}
 		case "target":
 			out.Values[i] = ec._Backup_target(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var backupPolicyImplementors = []string{"BackupPolicy"}
+
+func (ec *executionContext) _BackupPolicy(ctx context.Context, sel ast.SelectionSet, obj *muster.BackupPolicy) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, backupPolicyImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("BackupPolicy")
+		case "every":
+			out.Values[i] = ec._BackupPolicy_every(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "keep":
+			out.Values[i] = ec._BackupPolicy_keep(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "keepDays":
+			out.Values[i] = ec._BackupPolicy_keepDays(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "pause":
+			out.Values[i] = ec._BackupPolicy_pause(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "before":
+			out.Values[i] = ec._BackupPolicy_before(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "after":
+			out.Values[i] = ec._BackupPolicy_after(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "verifyEvery":
+			out.Values[i] = ec._BackupPolicy_verifyEvery(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -48954,6 +55208,44 @@ func (ec *executionContext) _Brake(ctx context.Context, sel ast.SelectionSet, ob
 		case "releasesAt":
 			out.Values[i] = ec._Brake_releasesAt(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var cancelVolumeJobPayloadImplementors = []string{"CancelVolumeJobPayload"}
+
+func (ec *executionContext) _CancelVolumeJobPayload(ctx context.Context, sel ast.SelectionSet, obj *CancelVolumeJobPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, cancelVolumeJobPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("CancelVolumeJobPayload")
+		case "job":
+			out.Values[i] = ec._CancelVolumeJobPayload_job(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._CancelVolumeJobPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
 		default:
@@ -49981,6 +56273,11 @@ func (ec *executionContext) _Drain(ctx context.Context, sel ast.SelectionSet, ob
 		case "done":
 			out.Values[i] = ec._Drain_done(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "removes":
+			out.Values[i] = ec._Drain_removes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
 		default:
@@ -51309,6 +57606,64 @@ func (ec *executionContext) _InstanceTypeInfo(ctx context.Context, sel ast.Selec
 	return out
 }
 
+var jobVolumeImplementors = []string{"JobVolume"}
+
+func (ec *executionContext) _JobVolume(ctx context.Context, sel ast.SelectionSet, obj *muster.JobVolume) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, jobVolumeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("JobVolume")
+		case "name":
+			out.Values[i] = ec._JobVolume_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "backup":
+			out.Values[i] = ec._JobVolume_backup(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "dataAt":
+			out.Values[i] = ec._JobVolume_dataAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "as":
+			out.Values[i] = ec._JobVolume_as(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "keptAs":
+			out.Values[i] = ec._JobVolume_keptAs(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "temporary":
+			out.Values[i] = ec._JobVolume_temporary(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var joinNodePayloadImplementors = []string{"JoinNodePayload"}
 
 func (ec *executionContext) _JoinNodePayload(ctx context.Context, sel ast.SelectionSet, obj *muster.Joined) graphql.Marshaler {
@@ -51413,6 +57768,44 @@ func (ec *executionContext) _JoinToken(ctx context.Context, sel ast.SelectionSet
 			out.Values[i] = ec._JoinToken_expiresAt(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var keptVolumeImplementors = []string{"KeptVolume"}
+
+func (ec *executionContext) _KeptVolume(ctx context.Context, sel ast.SelectionSet, obj *muster.KeptVolume) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, keptVolumeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("KeptVolume")
+		case "name":
+			out.Values[i] = ec._KeptVolume_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._KeptVolume_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
 			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
@@ -51785,6 +58178,64 @@ func (ec *executionContext) _LogoutRegistryPayload(ctx context.Context, sel ast.
 	return out
 }
 
+var moveImplementors = []string{"Move"}
+
+func (ec *executionContext) _Move(ctx context.Context, sel ast.SelectionSet, obj *muster.Move) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, moveImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Move")
+		case "instance":
+			out.Values[i] = ec._Move_instance(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "name":
+			out.Values[i] = ec._Move_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "app":
+			out.Values[i] = ec._Move_app(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "action":
+			out.Values[i] = ec._Move_action(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._Move_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "reason":
+			out.Values[i] = ec._Move_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var mutationImplementors = []string{"Mutation"}
 
 func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet) graphql.Marshaler {
@@ -51940,6 +58391,69 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 		case "logoutRegistry":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_logoutRegistry(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "backUpVolume":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_backUpVolume(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "restoreVolume":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_restoreVolume(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "verifyVolumeBackup":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_verifyVolumeBackup(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "scanVolumeBackups":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_scanVolumeBackups(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "cancelVolumeJob":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_cancelVolumeJob(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "scheduleVolumeBackups":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_scheduleVolumeBackups(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "recoverApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_recoverApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "setVolumeBackupKey":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_setVolumeBackupKey(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revealVolumeBackupKey":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_revealVolumeBackupKey(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -53160,6 +59674,36 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_registrations(ctx, field)
 				})
+		case "planDrain":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_planDrain(ctx, field)
+				})
+		case "volumeRecord":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_volumeRecord(ctx, field)
+				})
+		case "volumeRecords":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_volumeRecords(ctx, field)
+				})
+		case "volumeJob":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_volumeJob(ctx, field)
+				})
+		case "volumeJobs":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_volumeJobs(ctx, field)
+				})
 		case "volumes":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
 				true, false,
@@ -53239,6 +59783,49 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 			})
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var recoverAppPayloadImplementors = []string{"RecoverAppPayload"}
+
+func (ec *executionContext) _RecoverAppPayload(ctx context.Context, sel ast.SelectionSet, obj *RecoverAppPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, recoverAppPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RecoverAppPayload")
+		case "app":
+			out.Values[i] = ec._RecoverAppPayload_app(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "jobs":
+			out.Values[i] = ec._RecoverAppPayload_jobs(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RecoverAppPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
 			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
@@ -53859,6 +60446,16 @@ func (ec *executionContext) _Release(ctx context.Context, sel ast.SelectionSet, 
 			}
 		case "beforeDeploy":
 			out.Values[i] = ec._Release_beforeDeploy(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "exclusive":
+			out.Values[i] = ec._Release_exclusive(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "onePerNode":
+			out.Values[i] = ec._Release_onePerNode(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -54604,6 +61201,44 @@ func (ec *executionContext) _RestartServicePayload(ctx context.Context, sel ast.
 	return out
 }
 
+var restoreVolumePayloadImplementors = []string{"RestoreVolumePayload"}
+
+func (ec *executionContext) _RestoreVolumePayload(ctx context.Context, sel ast.SelectionSet, obj *RestoreVolumePayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, restoreVolumePayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RestoreVolumePayload")
+		case "job":
+			out.Values[i] = ec._RestoreVolumePayload_job(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RestoreVolumePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var resumeRolloutPayloadImplementors = []string{"ResumeRolloutPayload"}
 
 func (ec *executionContext) _ResumeRolloutPayload(ctx context.Context, sel ast.SelectionSet, obj *ResumeRolloutPayload) graphql.Marshaler {
@@ -54622,6 +61257,44 @@ func (ec *executionContext) _ResumeRolloutPayload(ctx context.Context, sel ast.S
 			}
 		case "revision":
 			out.Values[i] = ec._ResumeRolloutPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var revealVolumeBackupKeyPayloadImplementors = []string{"RevealVolumeBackupKeyPayload"}
+
+func (ec *executionContext) _RevealVolumeBackupKeyPayload(ctx context.Context, sel ast.SelectionSet, obj *RevealVolumeBackupKeyPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, revealVolumeBackupKeyPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RevealVolumeBackupKeyPayload")
+		case "key":
+			out.Values[i] = ec._RevealVolumeBackupKeyPayload_key(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._RevealVolumeBackupKeyPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -54908,6 +61581,82 @@ func (ec *executionContext) _ScaleAppPayload(ctx context.Context, sel ast.Select
 			}
 		case "revision":
 			out.Values[i] = ec._ScaleAppPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var scanVolumeBackupsPayloadImplementors = []string{"ScanVolumeBackupsPayload"}
+
+func (ec *executionContext) _ScanVolumeBackupsPayload(ctx context.Context, sel ast.SelectionSet, obj *ScanVolumeBackupsPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, scanVolumeBackupsPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ScanVolumeBackupsPayload")
+		case "job":
+			out.Values[i] = ec._ScanVolumeBackupsPayload_job(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._ScanVolumeBackupsPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var scheduleVolumeBackupsPayloadImplementors = []string{"ScheduleVolumeBackupsPayload"}
+
+func (ec *executionContext) _ScheduleVolumeBackupsPayload(ctx context.Context, sel ast.SelectionSet, obj *ScheduleVolumeBackupsPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, scheduleVolumeBackupsPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("ScheduleVolumeBackupsPayload")
+		case "record":
+			out.Values[i] = ec._ScheduleVolumeBackupsPayload_record(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._ScheduleVolumeBackupsPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -55585,6 +62334,44 @@ func (ec *executionContext) _ServiceEdge(ctx context.Context, sel ast.SelectionS
 	return out
 }
 
+var setVolumeBackupKeyPayloadImplementors = []string{"SetVolumeBackupKeyPayload"}
+
+func (ec *executionContext) _SetVolumeBackupKeyPayload(ctx context.Context, sel ast.SelectionSet, obj *SetVolumeBackupKeyPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, setVolumeBackupKeyPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("SetVolumeBackupKeyPayload")
+		case "key":
+			out.Values[i] = ec._SetVolumeBackupKeyPayload_key(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._SetVolumeBackupKeyPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var startAppPayloadImplementors = []string{"StartAppPayload"}
 
 func (ec *executionContext) _StartAppPayload(ctx context.Context, sel ast.SelectionSet, obj *StartAppPayload) graphql.Marshaler {
@@ -56069,6 +62856,69 @@ func (ec *executionContext) _Usage(ctx context.Context, sel ast.SelectionSet, ob
 	return out
 }
 
+var verificationImplementors = []string{"Verification"}
+
+func (ec *executionContext) _Verification(ctx context.Context, sel ast.SelectionSet, obj *muster.Verification) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, verificationImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Verification")
+		case "restorable":
+			out.Values[i] = ec._Verification_restorable(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "checked":
+			out.Values[i] = ec._Verification_checked(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "backup":
+			out.Values[i] = ec._Verification_backup(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "dataAt":
+			out.Values[i] = ec._Verification_dataAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "at":
+			out.Values[i] = ec._Verification_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "took":
+			out.Values[i] = ec._Verification_took(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "reason":
+			out.Values[i] = ec._Verification_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var verifyFeedPayloadImplementors = []string{"VerifyFeedPayload"}
 
 func (ec *executionContext) _VerifyFeedPayload(ctx context.Context, sel ast.SelectionSet, obj *VerifyFeedPayload) graphql.Marshaler {
@@ -56082,6 +62932,44 @@ func (ec *executionContext) _VerifyFeedPayload(ctx context.Context, sel ast.Sele
 			out.Values[i] = graphql.MarshalString("VerifyFeedPayload")
 		case "findings":
 			out.Values[i] = ec._VerifyFeedPayload_findings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var verifyVolumeBackupPayloadImplementors = []string{"VerifyVolumeBackupPayload"}
+
+func (ec *executionContext) _VerifyVolumeBackupPayload(ctx context.Context, sel ast.SelectionSet, obj *VerifyVolumeBackupPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, verifyVolumeBackupPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("VerifyVolumeBackupPayload")
+		case "job":
+			out.Values[i] = ec._VerifyVolumeBackupPayload_job(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._VerifyVolumeBackupPayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -56135,6 +63023,49 @@ func (ec *executionContext) _Volume(ctx context.Context, sel ast.SelectionSet, o
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Volume_instances(ctx, field, obj)
 				})
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var volumeBackupImplementors = []string{"VolumeBackup"}
+
+func (ec *executionContext) _VolumeBackup(ctx context.Context, sel ast.SelectionSet, obj *muster.VolumeBackup) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, volumeBackupImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("VolumeBackup")
+		case "id":
+			out.Values[i] = ec._VolumeBackup_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "at":
+			out.Values[i] = ec._VolumeBackup_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "size":
+			out.Values[i] = ec._VolumeBackup_size(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -56233,6 +63164,175 @@ func (ec *executionContext) _VolumeEdge(ctx context.Context, sel ast.SelectionSe
 	return out
 }
 
+var volumeJobImplementors = []string{"VolumeJob"}
+
+func (ec *executionContext) _VolumeJob(ctx context.Context, sel ast.SelectionSet, obj *muster.VolumeJob) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, volumeJobImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("VolumeJob")
+		case "id":
+			out.Values[i] = ec._VolumeJob_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "kind":
+			out.Values[i] = ec._VolumeJob_kind(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "status":
+			out.Values[i] = ec._VolumeJob_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "statusReason":
+			out.Values[i] = ec._VolumeJob_statusReason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._VolumeJob_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "appId":
+			out.Values[i] = ec._VolumeJob_appId(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumes":
+			out.Values[i] = ec._VolumeJob_volumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "paused":
+			out.Values[i] = ec._VolumeJob_paused(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "createdAt":
+			out.Values[i] = ec._VolumeJob_createdAt(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "startedAt":
+			out.Values[i] = ec._VolumeJob_startedAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "endedAt":
+			out.Values[i] = ec._VolumeJob_endedAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._VolumeJob_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var volumeJobConnectionImplementors = []string{"VolumeJobConnection"}
+
+func (ec *executionContext) _VolumeJobConnection(ctx context.Context, sel ast.SelectionSet, obj *muster.VolumeJobConnection) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, volumeJobConnectionImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("VolumeJobConnection")
+		case "edges":
+			out.Values[i] = ec._VolumeJobConnection_edges(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "pageInfo":
+			out.Values[i] = ec._VolumeJobConnection_pageInfo(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "totalCount":
+			out.Values[i] = ec._VolumeJobConnection_totalCount(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var volumeJobEdgeImplementors = []string{"VolumeJobEdge"}
+
+func (ec *executionContext) _VolumeJobEdge(ctx context.Context, sel ast.SelectionSet, obj *muster.VolumeJobEdge) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, volumeJobEdgeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("VolumeJobEdge")
+		case "cursor":
+			out.Values[i] = ec._VolumeJobEdge_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._VolumeJobEdge_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var volumeMountImplementors = []string{"VolumeMount"}
 
 func (ec *executionContext) _VolumeMount(ctx context.Context, sel ast.SelectionSet, obj *muster.VolumeMount) graphql.Marshaler {
@@ -56261,6 +63361,228 @@ func (ec *executionContext) _VolumeMount(ctx context.Context, sel ast.SelectionS
 			}
 		case "readOnly":
 			out.Values[i] = ec._VolumeMount_readOnly(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var volumeRecordImplementors = []string{"VolumeRecord"}
+
+func (ec *executionContext) _VolumeRecord(ctx context.Context, sel ast.SelectionSet, obj *muster.VolumeRecord) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, volumeRecordImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("VolumeRecord")
+		case "name":
+			out.Values[i] = ec._VolumeRecord_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "app":
+			out.Values[i] = ec._VolumeRecord_app(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "every":
+			out.Values[i] = ec._VolumeRecord_every(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "backups":
+			out.Values[i] = ec._VolumeRecord_backups(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "attemptedAt":
+			out.Values[i] = ec._VolumeRecord_attemptedAt(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "failure":
+			out.Values[i] = ec._VolumeRecord_failure(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "verification":
+			out.Values[i] = ec._VolumeRecord_verification(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "kept":
+			out.Values[i] = ec._VolumeRecord_kept(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._VolumeRecord_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var volumeRecordConnectionImplementors = []string{"VolumeRecordConnection"}
+
+func (ec *executionContext) _VolumeRecordConnection(ctx context.Context, sel ast.SelectionSet, obj *muster.VolumeRecordConnection) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, volumeRecordConnectionImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("VolumeRecordConnection")
+		case "edges":
+			out.Values[i] = ec._VolumeRecordConnection_edges(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "pageInfo":
+			out.Values[i] = ec._VolumeRecordConnection_pageInfo(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "totalCount":
+			out.Values[i] = ec._VolumeRecordConnection_totalCount(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var volumeRecordEdgeImplementors = []string{"VolumeRecordEdge"}
+
+func (ec *executionContext) _VolumeRecordEdge(ctx context.Context, sel ast.SelectionSet, obj *muster.VolumeRecordEdge) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, volumeRecordEdgeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("VolumeRecordEdge")
+		case "cursor":
+			out.Values[i] = ec._VolumeRecordEdge_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._VolumeRecordEdge_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var volumeTaskImplementors = []string{"VolumeTask"}
+
+func (ec *executionContext) _VolumeTask(ctx context.Context, sel ast.SelectionSet, obj *muster.VolumeTask) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, volumeTaskImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("VolumeTask")
+		case "job":
+			out.Values[i] = ec._VolumeTask_job(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "kind":
+			out.Values[i] = ec._VolumeTask_kind(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumes":
+			out.Values[i] = ec._VolumeTask_volumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "key":
+			out.Values[i] = ec._VolumeTask_key(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "now":
+			out.Values[i] = ec._VolumeTask_now(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "policy":
+			out.Values[i] = ec._VolumeTask_policy(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "service":
+			out.Values[i] = ec._VolumeTask_service(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "retain":
+			out.Values[i] = ec._VolumeTask_retain(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -56803,6 +64125,19 @@ func (ec *executionContext) marshalNAuditEntry2ᚖgithubᚗcomᚋmusterᚑcloud�
 	return ec._AuditEntry(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalNBackUpVolumeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐBackUpVolumeInput(ctx context.Context, v any) (BackUpVolumeInput, error) {
+	res, err := ec.unmarshalInputBackUpVolumeInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNBackupPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐBackupPolicy(ctx context.Context, sel ast.SelectionSet, v *muster.BackupPolicy) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "BackupPolicy!")
+		return graphql.Null
+	}
+	return ec._BackupPolicy(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalNBoolean2bool(ctx context.Context, v any) (bool, error) {
 	res, err := graphql.UnmarshalBoolean(v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -56823,6 +64158,11 @@ func (ec *executionContext) marshalNBrake2ᚖgithubᚗcomᚋmusterᚑcloudᚋmus
 		return graphql.Null
 	}
 	return ec._Brake(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNCancelVolumeJobInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelVolumeJobInput(ctx context.Context, v any) (CancelVolumeJobInput, error) {
+	res, err := ec.unmarshalInputCancelVolumeJobInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) marshalNCapacity2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCapacity(ctx context.Context, sel ast.SelectionSet, v *muster.Capacity) graphql.Marshaler {
@@ -57728,6 +65068,26 @@ func (ec *executionContext) marshalNInt642int64(ctx context.Context, sel ast.Sel
 	return res
 }
 
+func (ec *executionContext) marshalNJobVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚐJobVolume(ctx context.Context, sel ast.SelectionSet, v muster.JobVolume) graphql.Marshaler {
+	return ec._JobVolume(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNJobVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐJobVolumeᚄ(ctx context.Context, sel ast.SelectionSet, v []muster.JobVolume) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNJobVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚐJobVolume(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
 func (ec *executionContext) unmarshalNJoinNodeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐJoinNodeInput(ctx context.Context, v any) (muster.JoinNodeInput, error) {
 	res, err := ec.unmarshalInputJoinNodeInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -57739,6 +65099,26 @@ func (ec *executionContext) marshalNJoinToken2ᚖgithubᚗcomᚋmusterᚑcloud�
 		return graphql.Null
 	}
 	return ec._JoinToken(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNKeptVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚐKeptVolume(ctx context.Context, sel ast.SelectionSet, v muster.KeptVolume) graphql.Marshaler {
+	return ec._KeptVolume(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNKeptVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐKeptVolumeᚄ(ctx context.Context, sel ast.SelectionSet, v []muster.KeptVolume) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNKeptVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚐKeptVolume(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
 }
 
 func (ec *executionContext) marshalNKeyScope2githubᚗcomᚋmusterᚑcloudᚋmusterᚐKeyScope(ctx context.Context, sel ast.SelectionSet, v muster.KeyScope) graphql.Marshaler {
@@ -57818,6 +65198,29 @@ func (ec *executionContext) marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmuster�
 	res := scalar.MarshalMap(v)
 	if res == graphql.Null {
 		graphql.AddInvalidNullFromMarshaler(ctx, "Map!")
+	}
+	return res
+}
+
+func (ec *executionContext) marshalNMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐMove(ctx context.Context, sel ast.SelectionSet, v *muster.Move) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Move!")
+		return graphql.Null
+	}
+	return ec._Move(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNMoveAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMoveAction(ctx context.Context, v any) (muster.MoveAction, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.MoveAction(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNMoveAction2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMoveAction(ctx context.Context, sel ast.SelectionSet, v muster.MoveAction) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "MoveAction!")
 	}
 	return res
 }
@@ -57998,6 +65401,11 @@ func (ec *executionContext) marshalNPortProtocol2githubᚗcomᚋmusterᚑcloud�
 
 func (ec *executionContext) unmarshalNPullImageInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPullImageInput(ctx context.Context, v any) (muster.PullImageInput, error) {
 	res, err := ec.unmarshalInputPullImageInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNRecoverAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRecoverAppInput(ctx context.Context, v any) (muster.RecoverAppInput, error) {
+	res, err := ec.unmarshalInputRecoverAppInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
@@ -58211,8 +65619,18 @@ func (ec *executionContext) marshalNRestartWhen2githubᚗcomᚋmusterᚑcloudᚋ
 	return res
 }
 
+func (ec *executionContext) unmarshalNRestoreVolumeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐRestoreVolumeInput(ctx context.Context, v any) (muster.RestoreVolumeInput, error) {
+	res, err := ec.unmarshalInputRestoreVolumeInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNResumeRolloutInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐResumeRolloutInput(ctx context.Context, v any) (ResumeRolloutInput, error) {
 	res, err := ec.unmarshalInputResumeRolloutInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNRevealVolumeBackupKeyInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRevealVolumeBackupKeyInput(ctx context.Context, v any) (RevealVolumeBackupKeyInput, error) {
+	res, err := ec.unmarshalInputRevealVolumeBackupKeyInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
@@ -58262,6 +65680,16 @@ func (ec *executionContext) unmarshalNRotateCertificateAuthorityInput2githubᚗc
 
 func (ec *executionContext) unmarshalNScaleAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐScaleAppInput(ctx context.Context, v any) (muster.ScaleAppInput, error) {
 	res, err := ec.unmarshalInputScaleAppInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNScanVolumeBackupsInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScanVolumeBackupsInput(ctx context.Context, v any) (ScanVolumeBackupsInput, error) {
+	res, err := ec.unmarshalInputScanVolumeBackupsInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNScheduleVolumeBackupsInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScheduleVolumeBackupsInput(ctx context.Context, v any) (ScheduleVolumeBackupsInput, error) {
+	res, err := ec.unmarshalInputScheduleVolumeBackupsInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
@@ -58370,6 +65798,11 @@ func (ec *executionContext) marshalNServiceStatus2githubᚗcomᚋmusterᚑcloud�
 		graphql.AddInvalidNullFromMarshaler(ctx, "ServiceStatus!")
 	}
 	return res
+}
+
+func (ec *executionContext) unmarshalNSetVolumeBackupKeyInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetVolumeBackupKeyInput(ctx context.Context, v any) (SetVolumeBackupKeyInput, error) {
+	res, err := ec.unmarshalInputSetVolumeBackupKeyInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) unmarshalNStartAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartAppInput(ctx context.Context, v any) (StartAppInput, error) {
@@ -58518,6 +65951,11 @@ func (ec *executionContext) unmarshalNVerifyFeedInput2githubᚗcomᚋmusterᚑcl
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNVerifyVolumeBackupInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐVerifyVolumeBackupInput(ctx context.Context, v any) (VerifyVolumeBackupInput, error) {
+	res, err := ec.unmarshalInputVerifyVolumeBackupInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) marshalNVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Volume) graphql.Marshaler {
 	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
 		fc := graphql.GetFieldContext(ctx)
@@ -58540,6 +65978,31 @@ func (ec *executionContext) marshalNVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmu
 		return graphql.Null
 	}
 	return ec._Volume(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNVolumeBackup2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackup(ctx context.Context, sel ast.SelectionSet, v muster.VolumeBackup) graphql.Marshaler {
+	return ec._VolumeBackup(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNVolumeBackup2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackupᚄ(ctx context.Context, sel ast.SelectionSet, v []muster.VolumeBackup) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNVolumeBackup2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackup(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalNVolumeBackupInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackup(ctx context.Context, v any) (muster.VolumeBackup, error) {
+	res, err := ec.unmarshalInputVolumeBackupInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) marshalNVolumeEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.VolumeEdge) graphql.Marshaler {
@@ -58566,6 +66029,84 @@ func (ec *executionContext) marshalNVolumeEdge2ᚖgithubᚗcomᚋmusterᚑcloud�
 	return ec._VolumeEdge(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalNVolumeJob2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.VolumeJob) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJob(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJob(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeJob) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "VolumeJob!")
+		return graphql.Null
+	}
+	return ec._VolumeJob(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNVolumeJobEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.VolumeJobEdge) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNVolumeJobEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobEdge(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNVolumeJobEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobEdge(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeJobEdge) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "VolumeJobEdge!")
+		return graphql.Null
+	}
+	return ec._VolumeJobEdge(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNVolumeJobKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobKind(ctx context.Context, v any) (muster.VolumeJobKind, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.VolumeJobKind(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNVolumeJobKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobKind(ctx context.Context, sel ast.SelectionSet, v muster.VolumeJobKind) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "VolumeJobKind!")
+	}
+	return res
+}
+
+func (ec *executionContext) unmarshalNVolumeJobStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobStatus(ctx context.Context, v any) (muster.VolumeJobStatus, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.VolumeJobStatus(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNVolumeJobStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobStatus(ctx context.Context, sel ast.SelectionSet, v muster.VolumeJobStatus) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "VolumeJobStatus!")
+	}
+	return res
+}
+
 func (ec *executionContext) marshalNVolumeMount2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeMount(ctx context.Context, sel ast.SelectionSet, v muster.VolumeMount) graphql.Marshaler {
 	return ec._VolumeMount(ctx, sel, &v)
 }
@@ -58588,6 +66129,103 @@ func (ec *executionContext) marshalNVolumeMount2ᚕgithubᚗcomᚋmusterᚑcloud
 
 func (ec *executionContext) unmarshalNVolumeMountInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeMount(ctx context.Context, v any) (muster.VolumeMount, error) {
 	res, err := ec.unmarshalInputVolumeMountInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNVolumeRecord2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecordᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.VolumeRecord) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNVolumeRecord2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecord(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNVolumeRecord2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecord(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeRecord) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "VolumeRecord!")
+		return graphql.Null
+	}
+	return ec._VolumeRecord(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNVolumeRecordEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecordEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.VolumeRecordEdge) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNVolumeRecordEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecordEdge(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNVolumeRecordEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecordEdge(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeRecordEdge) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "VolumeRecordEdge!")
+		return graphql.Null
+	}
+	return ec._VolumeRecordEdge(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNVolumeResultInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeResult(ctx context.Context, v any) (muster.VolumeResult, error) {
+	res, err := ec.unmarshalInputVolumeResultInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNVolumeTask2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTaskᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.VolumeTask) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNVolumeTask2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTask(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNVolumeTask2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTask(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeTask) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "VolumeTask!")
+		return graphql.Null
+	}
+	return ec._VolumeTask(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNVolumeTaskKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTaskKind(ctx context.Context, v any) (muster.VolumeTaskKind, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.VolumeTaskKind(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNVolumeTaskKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTaskKind(ctx context.Context, sel ast.SelectionSet, v muster.VolumeTaskKind) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "VolumeTaskKind!")
+	}
+	return res
+}
+
+func (ec *executionContext) unmarshalNVolumeTaskResultInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTaskResult(ctx context.Context, v any) (muster.VolumeTaskResult, error) {
+	res, err := ec.unmarshalInputVolumeTaskResultInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
@@ -58862,11 +66500,25 @@ func (ec *executionContext) unmarshalOAuditFilter2ᚖgithubᚗcomᚋmusterᚑclo
 	return &res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) marshalOBackUpVolumePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐBackUpVolumePayload(ctx context.Context, sel ast.SelectionSet, v *BackUpVolumePayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._BackUpVolumePayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOBackup2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐBackup(ctx context.Context, sel ast.SelectionSet, v *muster.Backup) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
 	}
 	return ec._Backup(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOBackupPolicy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐBackupPolicy(ctx context.Context, sel ast.SelectionSet, v *muster.BackupPolicy) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._BackupPolicy(ctx, sel, v)
 }
 
 func (ec *executionContext) unmarshalOBoolean2bool(ctx context.Context, v any) (bool, error) {
@@ -58922,6 +66574,13 @@ func (ec *executionContext) marshalOBytes2ᚕbyte(ctx context.Context, sel ast.S
 	_ = ctx
 	res := scalar.MarshalBytes(v)
 	return res
+}
+
+func (ec *executionContext) marshalOCancelVolumeJobPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐCancelVolumeJobPayload(ctx context.Context, sel ast.SelectionSet, v *CancelVolumeJobPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._CancelVolumeJobPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOCertificateAuthority2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCertificateAuthorityᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.CertificateAuthority) graphql.Marshaler {
@@ -59657,6 +67316,25 @@ func (ec *executionContext) marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmuster�
 	return res
 }
 
+func (ec *executionContext) marshalOMove2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐMoveᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Move) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐMove(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
 func (ec *executionContext) marshalONode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐNode(ctx context.Context, sel ast.SelectionSet, v *muster.Node) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -59840,6 +67518,13 @@ func (ec *executionContext) marshalOPullImagePayload2ᚖgithubᚗcomᚋmusterᚑ
 		return graphql.Null
 	}
 	return ec._PullImagePayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalORecoverAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRecoverAppPayload(ctx context.Context, sel ast.SelectionSet, v *RecoverAppPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RecoverAppPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalORefusal2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRefusalᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Refusal) graphql.Marshaler {
@@ -60073,11 +67758,25 @@ func (ec *executionContext) marshalORestartWhen2githubᚗcomᚋmusterᚑcloudᚋ
 	return res
 }
 
+func (ec *executionContext) marshalORestoreVolumePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestoreVolumePayload(ctx context.Context, sel ast.SelectionSet, v *RestoreVolumePayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RestoreVolumePayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOResumeRolloutPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐResumeRolloutPayload(ctx context.Context, sel ast.SelectionSet, v *ResumeRolloutPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
 	}
 	return ec._ResumeRolloutPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalORevealVolumeBackupKeyPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRevealVolumeBackupKeyPayload(ctx context.Context, sel ast.SelectionSet, v *RevealVolumeBackupKeyPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RevealVolumeBackupKeyPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalORevokeAccessKeyPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRevokeAccessKeyPayload(ctx context.Context, sel ast.SelectionSet, v *RevokeAccessKeyPayload) graphql.Marshaler {
@@ -60120,6 +67819,20 @@ func (ec *executionContext) marshalOScaleAppPayload2ᚖgithubᚗcomᚋmusterᚑc
 		return graphql.Null
 	}
 	return ec._ScaleAppPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOScanVolumeBackupsPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScanVolumeBackupsPayload(ctx context.Context, sel ast.SelectionSet, v *ScanVolumeBackupsPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ScanVolumeBackupsPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOScheduleVolumeBackupsPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScheduleVolumeBackupsPayload(ctx context.Context, sel ast.SelectionSet, v *ScheduleVolumeBackupsPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._ScheduleVolumeBackupsPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOServerInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐServerInfo(ctx context.Context, sel ast.SelectionSet, v *muster.ServerInfo) graphql.Marshaler {
@@ -60245,6 +67958,13 @@ func (ec *executionContext) marshalOServiceStatus2ᚕgithubᚗcomᚋmusterᚑclo
 	}
 
 	return ret
+}
+
+func (ec *executionContext) marshalOSetVolumeBackupKeyPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐSetVolumeBackupKeyPayload(ctx context.Context, sel ast.SelectionSet, v *SetVolumeBackupKeyPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._SetVolumeBackupKeyPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOStartAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartAppPayload(ctx context.Context, sel ast.SelectionSet, v *StartAppPayload) graphql.Marshaler {
@@ -60413,11 +68133,25 @@ func (ec *executionContext) unmarshalOUsageInput2ᚖgithubᚗcomᚋmusterᚑclou
 	return &res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) marshalOVerification2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVerification(ctx context.Context, sel ast.SelectionSet, v *muster.Verification) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Verification(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOVerifyFeedPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐVerifyFeedPayload(ctx context.Context, sel ast.SelectionSet, v *VerifyFeedPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
 	}
 	return ec._VerifyFeedPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOVerifyVolumeBackupPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐVerifyVolumeBackupPayload(ctx context.Context, sel ast.SelectionSet, v *VerifyVolumeBackupPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._VerifyVolumeBackupPayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolume(ctx context.Context, sel ast.SelectionSet, v *muster.Volume) graphql.Marshaler {
@@ -60427,11 +68161,42 @@ func (ec *executionContext) marshalOVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmu
 	return ec._Volume(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalOVolumeBackupInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackupᚄ(ctx context.Context, v any) ([]muster.VolumeBackup, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]muster.VolumeBackup, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNVolumeBackupInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackup(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
 func (ec *executionContext) marshalOVolumeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeConnection(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeConnection) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
 	}
 	return ec._VolumeConnection(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJob(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeJob) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._VolumeJob(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOVolumeJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobConnection(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeJobConnection) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._VolumeJobConnection(ctx, sel, v)
 }
 
 func (ec *executionContext) unmarshalOVolumeMountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeMountᚄ(ctx context.Context, v any) ([]muster.VolumeMount, error) {
@@ -60444,6 +68209,54 @@ func (ec *executionContext) unmarshalOVolumeMountInput2ᚕgithubᚗcomᚋmuster�
 	for i := range vSlice {
 		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
 		res[i], err = ec.unmarshalNVolumeMountInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeMount(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
+func (ec *executionContext) marshalOVolumeRecord2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecord(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeRecord) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._VolumeRecord(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOVolumeRecordConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecordConnection(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeRecordConnection) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._VolumeRecordConnection(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalOVolumeResultInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeResultᚄ(ctx context.Context, v any) ([]muster.VolumeResult, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]muster.VolumeResult, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNVolumeResultInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeResult(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
+func (ec *executionContext) unmarshalOVolumeTaskResultInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTaskResultᚄ(ctx context.Context, v any) ([]muster.VolumeTaskResult, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]muster.VolumeTaskResult, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNVolumeTaskResultInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTaskResult(ctx, vSlice[i])
 		if err != nil {
 			return nil, err
 		}

@@ -28,6 +28,34 @@ type AnswerAgentRequestPayload struct {
 	Wanted bool `json:"wanted"`
 }
 
+// The input of `backUpVolume`.
+type BackUpVolumeInput struct {
+	// The name of the volume.
+	Name string `json:"name"`
+}
+
+// The result of `backUpVolume`.
+type BackUpVolumePayload struct {
+	// The job.
+	Job *muster.VolumeJob `json:"job,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `cancelVolumeJob`.
+type CancelVolumeJobInput struct {
+	// The id of the job.
+	ID string `json:"id"`
+}
+
+// The result of `cancelVolumeJob`.
+type CancelVolumeJobPayload struct {
+	// The job.
+	Job *muster.VolumeJob `json:"job,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The node to cordon.
 type CordonNodeInput struct {
 	// The id or uid of the node.
@@ -205,6 +233,16 @@ type PullImagePayload struct {
 // Read operations.
 type Query struct{}
 
+// The result of `recoverApp`.
+type RecoverAppPayload struct {
+	// The app.
+	App *muster.App `json:"app,omitempty"`
+	// The restores for which the replicas wait.
+	Jobs []*muster.VolumeJob `json:"jobs"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The result of `registerNode`.
 type RegisterNodePayload struct {
 	// The node. The agent must store its uid.
@@ -281,6 +319,9 @@ type RemoveImagePayload struct {
 type RemoveNodeInput struct {
 	// The id or uid of the node.
 	ID string `json:"id"`
+	// Whether to drain the replicas of a HEALTHY node first. The node is then removed later, unless it is uncordoned. Fails
+	// with CONFLICT if a replica cannot move.
+	MoveReplicas *bool `json:"moveReplicas,omitempty"`
 }
 
 // The result of `removeNode`.
@@ -373,6 +414,14 @@ type RestartServicePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The result of `restoreVolume`.
+type RestoreVolumePayload struct {
+	// The job.
+	Job *muster.VolumeJob `json:"job,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The input of `resumeRollout`.
 type ResumeRolloutInput struct {
 	// The id of the app, its name in the project `main`, or `PROJECT/NAME`.
@@ -383,6 +432,20 @@ type ResumeRolloutInput struct {
 type ResumeRolloutPayload struct {
 	// The app.
 	App *muster.App `json:"app,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `revealVolumeBackupKey`.
+type RevealVolumeBackupKeyInput struct {
+	// Why the key is needed, for the audit.
+	Reason *string `json:"reason,omitempty"`
+}
+
+// The result of `revealVolumeBackupKey`.
+type RevealVolumeBackupKeyPayload struct {
+	// The key. Without it, nobody can read the backups: store it outside of the cluster.
+	Key *string `json:"key,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -464,6 +527,52 @@ type RotateCertificateAuthorityPayload struct {
 type ScaleAppPayload struct {
 	// The app.
 	App *muster.App `json:"app,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `scanVolumeBackups`.
+type ScanVolumeBackupsInput struct {
+	// The name of the volume.
+	Name string `json:"name"`
+}
+
+// The result of `scanVolumeBackups`.
+type ScanVolumeBackupsPayload struct {
+	// The job.
+	Job *muster.VolumeJob `json:"job,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `scheduleVolumeBackups`.
+type ScheduleVolumeBackupsInput struct {
+	// The name of the volume.
+	Name string `json:"name"`
+	// The interval, at least 10s; 0s for no schedule.
+	Every time.Duration `json:"every"`
+}
+
+// The result of `scheduleVolumeBackups`.
+type ScheduleVolumeBackupsPayload struct {
+	// The record of the volume; null if it has neither a schedule nor backups.
+	Record *muster.VolumeRecord `json:"record,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
+// The input of `setVolumeBackupKey`.
+type SetVolumeBackupKeyInput struct {
+	// The key of existing backups, 12 to 256 bytes; if absent, the server creates one.
+	Key *string `json:"key,omitempty"`
+	// Whether to replace another key, without which its backups cannot be read.
+	Replace *bool `json:"replace,omitempty"`
+}
+
+// The result of `setVolumeBackupKey`.
+type SetVolumeBackupKeyPayload struct {
+	// The key. Without it, nobody can read the backups: store it outside of the cluster.
+	Key *string `json:"key,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -593,4 +702,18 @@ type VerifyFeedInput struct {
 type VerifyFeedPayload struct {
 	// The differences, one for each subject.
 	Findings []*muster.FeedFinding `json:"findings"`
+}
+
+// The input of `verifyVolumeBackup`.
+type VerifyVolumeBackupInput struct {
+	// The name of the volume.
+	Name string `json:"name"`
+}
+
+// The result of `verifyVolumeBackup`.
+type VerifyVolumeBackupPayload struct {
+	// The job.
+	Job *muster.VolumeJob `json:"job,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
 }

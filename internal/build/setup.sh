@@ -17,8 +17,8 @@ shift
 # the tests need.
 build_packages=(gcc libc6-dev)
 node_packages=(systemd-container busybox-static e2fsprogs iproute2 nftables util-linux procps)
-test_packages=(caddy chromium curl dbus haproxy nats-server nginx prometheus systemd-sysv)
-image_packages=(buildah curl dbus docker-registry musl-tools nginx postgresql redis-server skopeo systemd-sysv)
+test_packages=(caddy chromium curl dbus haproxy nats-server nginx prometheus restic systemd-sysv)
+image_packages=(buildah curl dbus docker-registry musl-tools nginx postgresql redis-server restic skopeo systemd-sysv)
 
 installed() {
 	if command -v dpkg-query >/dev/null; then
@@ -175,6 +175,7 @@ tell_what_is_left_out() {
 		nginx | haproxy | prometheus) echo "setup: left out without $package: the templates of examples/templates" >&2 ;;
 		nodejs) echo "setup: left out without it: the tests with JavaScript clients" >&2 ;;
 		npm) echo "setup: left out without it: rebuilding the console and the JavaScript clients of the tests" >&2 ;;
+		restic) echo "setup: left out without it: backups of volumes" >&2 ;;
 		systemd-container) echo "setup: left out without it: real instances" >&2 ;;
 		dbus | systemd-sysv) echo "setup: left out without $package: hosts of systemd's to test on" >&2 ;;
 		esac
@@ -205,6 +206,6 @@ fi
 if [ ${#absent[@]} -gt 0 ]; then
 	install_or_tell "${absent[@]}"
 fi
-if [[ $want = @(test|generate) ]]; then
+if [[ $want = @(test|generate|images) ]]; then
 	internal/build/conda.sh
 fi

@@ -16,6 +16,8 @@ type Mounts struct {
 	DiskLimited bool
 	// Homes maps each volume to the nodes that have it. A volume without a node is created on the instance's node.
 	Homes map[string][]*muster.Node
+	// Restoring lists the volumes that no node can provide until their restore has ended.
+	Restoring []string
 }
 
 // refuse returns why a node cannot provide the mounts, or "" when it can. The name of a volume is unique in the
@@ -32,6 +34,8 @@ func (m Mounts) refuse(n *muster.Node, pinned bool) string {
 		switch {
 		case slices.Contains(n.RemovingVolumes, name):
 			return fmt.Sprintf("its volume %q is being removed", name)
+		case slices.Contains(m.Restoring, name):
+			return fmt.Sprintf("the volume %q is being restored", name)
 		case len(homes) == 0, here && (len(homes) == 1 || pinned):
 		case len(homes) > 1:
 			return fmt.Sprintf("several nodes have a volume %q (%s): choose one of these nodes",

@@ -16,6 +16,8 @@ func tables(s *muster.State, b *muster.Batch, c *muster.Change) []anyTable {
 		newTable(&s.Tokens, b.Tokens, b.DeletedTokens, &c.Token, tokenInUTC),
 		newTable(&s.Apps, b.Apps, b.DeletedApps, &c.App, appInUTC),
 		newTable(&s.Releases, b.Releases, b.DeletedReleases, &c.Release, releaseInUTC),
+		newTable(&s.VolumeRecords, b.VolumeRecords, b.DeletedVolumeRecords, &c.VolumeRecord, recordInUTC),
+		newTable(&s.VolumeJobs, b.VolumeJobs, b.DeletedVolumeJobs, &c.VolumeJob, jobInUTC),
 	}
 }
 
@@ -50,3 +52,10 @@ func tokenInUTC(t *muster.JoinToken) { utc(&t.CreatedAt, &t.ExpiresAt) }
 func appInUTC(a *muster.App) { utc(&a.CreatedAt, &a.ProgressAt) }
 
 func releaseInUTC(r *muster.Release) { utc(&r.CreatedAt) }
+
+func recordInUTC(r *muster.VolumeRecord) { optionalUTC(&r.AttemptedAt) }
+
+func jobInUTC(j *muster.VolumeJob) {
+	utc(&j.CreatedAt)
+	optionalUTC(&j.StartedAt, &j.EndedAt)
+}

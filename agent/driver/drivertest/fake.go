@@ -14,7 +14,7 @@ import (
 )
 
 // Fake is a driver in memory. It also implements driver.Images, driver.Logs, driver.Stats, driver.Volumes,
-// driver.Processes, driver.ProcessLogs, driver.Exec, driver.Artifacts and driver.Dialer.
+// driver.Processes, driver.ProcessLogs, driver.Exec, driver.Artifacts, driver.Dialer and driver.Leases.
 type Fake struct {
 	host *Host
 }
@@ -153,6 +153,9 @@ func (h *Host) startLocked(m *machine) {
 		code := program(m.process)
 		h.end(m, &code, "")
 	})
+	if m.status.Spec.Lease > 0 {
+		h.payloads.Go(func() { h.enforceLease(m) })
+	}
 }
 
 // Stop asks the program to stop, and ends it by force after grace.

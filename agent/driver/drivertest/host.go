@@ -26,6 +26,8 @@ type Host struct {
 	volumes  map[string]*Disk
 	allowed  map[string]*Disk // host paths
 	lastPID  int
+	created  time.Time
+	leases   map[string]time.Duration // ends since created, by machine
 
 	processes       map[driver.ProcessRef]*fakeProcess
 	processWatchers map[*watcher]struct{}
@@ -59,6 +61,8 @@ func NewHost(images ...string) *Host {
 		volumes:  map[string]*Disk{},
 		allowed:  map[string]*Disk{},
 		lastPID:  1000,
+		created:  time.Now(),
+		leases:   map[string]time.Duration{},
 
 		processes:       map[driver.ProcessRef]*fakeProcess{},
 		processWatchers: map[*watcher]struct{}{},

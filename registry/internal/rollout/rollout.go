@@ -14,6 +14,8 @@ type App struct {
 	// Overdue reports that the rollout has made no progress within its deadline.
 	Overdue            bool
 	Surge, Unavailable int
+	// Exclusive reports that no replica may start while another one with its number may run. Surge must be 0.
+	Exclusive bool
 	// Baseline is the number of replicas that had room when the rollout began; 0 if the app was stopped.
 	Baseline int
 	// NoRoom has the numbers of the replicas that cannot be started now. 0 is the job.
@@ -40,6 +42,10 @@ type Replica struct {
 	Abandoned bool
 	// Unreachable reports that its node is silent, so that the other fields may be out of date.
 	Unreachable bool
+	// Move reports that it is to be replaced on another node, because its own is lost or drained. It stays until then.
+	Move bool
+	// Fenced reports that an Unreachable replica cannot run any more, or that an operator has given it up.
+	Fenced bool
 }
 
 // Kind is the kind of a step. Its text is also the name of a failpoint.
@@ -47,6 +53,7 @@ type Kind string
 
 // The kinds of steps.
 const (
+	Fence    Kind = "fence"    // the lease of a removed replica has expired; Next does not return it
 	Fail     Kind = "fail"     // the target has failed: return to the current release
 	Prepare  Kind = "prepare"  // the job has succeeded
 	Retire   Kind = "retire"   // withdraw, drain and remove a replica
@@ -75,56 +82,6 @@ func Next(a App) []Step {
 	return nil
 }
 
-// slot has the replicas of one number.
-type slot struct {
-	fresh  *Replica   // of the target
-	old    []*Replica // of other releases
-	ending int        // being removed, on nodes that answer
-}
-
-func (s *slot) live() int {
-	if s.fresh == nil {
-		return len(s.old)
-	}
-	return len(s.old) + 1
-}
-
-// position is an app with its replicas sorted into slots.
-type position struct {
-	App
-	slots   []slot // by number; 0 has the jobs
-	surplus []*Replica
-	leaving int // surplus replicas that are being removed, on nodes that answer
-}
-
-func survey(a App) *position {
-	if a.Stopped {
-		a.Replicas = 0
-	}
-	p := &position{App: a, slots: make([]slot, a.Replicas+1)}
-	for i := range a.Have {
-		r := &a.Have[i]
-		if r.Number > a.Replicas || a.Stopped {
-			if !r.Ending {
-				p.surplus = append(p.surplus, r)
-			} else if !r.Unreachable {
-				p.leaving++
-			}
-			continue
-		}
-		switch s := &p.slots[r.Number]; {
-		case r.Ending && r.Unreachable: // waiting for it would stall the rollout until its node is pruned
-		case r.Ending:
-			s.ending++
-		case r.Release == a.Target && s.fresh == nil:
-			s.fresh = r
-		default:
-			s.old = append(s.old, r)
-		}
-	}
-	return p
-}
-
 // rolling reports whether a rollout is in progress. It waits while there is no replica by which to judge the target.
 func (p *position) rolling() bool { return p.Target != p.Current && p.Replicas > 0 }
 
@@ -147,6 +104,11 @@ func (p *position) judge() []Step {
 		case r.Failed:
 			return []Step{{Kind: Fail, ID: r.ID}}
 		}
+		for _, r := range s.moving {
+			if r.Release == p.Target && r.Failed {
+				return []Step{{Kind: Fail, ID: r.ID}}
+			}
+		}
 	}
 	return nil
 }
@@ -168,7 +130,10 @@ func (p *position) retire() (steps []Step) {
 		}
 	}
 	for _, s := range p.slots[1:] {
-		if r := s.fresh; r != nil && (r.Dead || r.Unreachable && !r.Serving) {
+		if r := s.fresh; r != nil && r.Dead {
+			remove(r)
+		}
+		for _, r := range append(s.moved(), s.spare...) {
 			remove(r)
 		}
 		kept := p.keeper(&s)
@@ -226,8 +191,9 @@ func (p *position) keeper(s *slot) (kept *Replica) {
 // admit lets stable replicas get requests. retire has removed the ones that should get none.
 func (p *position) admit() (steps []Step) {
 	for _, s := range p.slots[1:] {
-		for _, r := range append(slices.Clone(s.old), s.fresh) {
-			if r != nil && r.Stable && !r.Serving {
+		for _, r := range s.live() {
+			wanted := !r.Move || r.Release == p.Target || r.Release == p.Current
+			if r.Stable && !r.Serving && wanted {
 				steps = append(steps, Step{Kind: Admit, ID: r.ID})
 			}
 		}
@@ -242,7 +208,7 @@ func (p *position) start() (steps []Step) {
 	}
 	// In an app that was stopped, no replica runs beside the job.
 	alone, jobs := p.Baseline == 0 && p.migrating(), &p.slots[0]
-	busy := jobs.live()+jobs.ending > 0 || alone && p.ending() > 0
+	busy := len(jobs.live())+jobs.ending > 0 || alone && p.ending() > 0
 	if p.rolling() && !p.Prepared && !p.Paused && !busy && !p.NoRoom[0] {
 		add(0, p.Target)
 	}
@@ -255,11 +221,12 @@ func (p *position) start() (steps []Step) {
 	}
 	extra := 0
 	for _, s := range p.slots[1:] {
-		extra += max(s.live()+s.ending-1, 0)
+		extra += max(len(s.live())+s.ending-1, 0)
 	}
 	for number, s := range p.slots {
 		// Without surge, a replica takes over the volumes and the room of its predecessor.
-		if number > 0 && s.live() == 0 && (p.Surge > 0 || s.ending == 0) && !p.NoRoom[number] {
+		vacant := (p.Surge > 0 || s.ending == 0) && s.unfenced == 0 && !(p.Exclusive && len(s.moving) > 0)
+		if number > 0 && len(s.live()) == 0 && vacant && !p.NoRoom[number] {
 			add(number, release)
 			extra += min(s.ending, 1)
 		}
@@ -282,16 +249,16 @@ func (p *position) ending() int {
 	return n
 }
 
-// outdated returns the numbers of the old replicas whose replacement can begin. Ready ones come last.
+// outdated returns the numbers of the old and the moving replicas whose replacement can begin. Ready ones come last.
 func (p *position) outdated() []int {
-	if p.held() || p.Target == 0 {
+	if p.Target == 0 || p.held() && p.Current == 0 {
 		return nil
 	}
 	var ready, others []int
 	for number, s := range p.slots {
-		switch {
-		case number == 0 || s.fresh != nil || len(s.old) == 0:
-		case s.old[0].Ready:
+		switch live := s.live(); {
+		case number == 0 || s.fresh != nil || len(live) == 0 || p.held() && len(s.old) > 0:
+		case live[0].Ready:
 			ready = append(ready, number)
 		default:
 			others = append(others, number)
@@ -307,18 +274,21 @@ func (p *position) stopFirst() (steps []Step) {
 	}
 	ready, serving := 0, 0
 	for _, s := range p.slots[1:] {
-		all := append(slices.Clone(s.old), s.fresh)
-		if slices.ContainsFunc(all, func(r *Replica) bool { return r != nil && r.Ready }) {
+		all := slices.Concat(s.staying(), s.moving)
+		if slices.ContainsFunc(all, isReady) {
 			ready++
 		}
-		if slices.ContainsFunc(all, func(r *Replica) bool { return r != nil && r.Serving }) {
+		if slices.ContainsFunc(all, func(r *Replica) bool { return r.Serving }) {
 			serving++
 		}
 	}
 	// Replicas that never had room do not count as unavailable.
 	floor := min(max(p.Baseline, serving), p.Replicas) - p.Unavailable
+	if p.Target == p.Current { // Baseline is out of date, and a drain must not wait for replicas without room
+		floor = p.Replicas - p.roomless() - p.Unavailable
+	}
 	for _, number := range p.outdated() {
-		r := p.slots[number].old[0]
+		r := p.slots[number].live()[0]
 		if r.Unreachable || p.NoRoomInstead[number] || r.Ready && ready <= floor || len(steps) == p.Unavailable {
 			continue
 		}
@@ -328,6 +298,16 @@ func (p *position) stopFirst() (steps []Step) {
 		steps = append(steps, Step{Kind: Retire, ID: r.ID, Number: number})
 	}
 	return steps
+}
+
+// roomless returns the number of missing replicas that have no room.
+func (p *position) roomless() (n int) {
+	for number, s := range p.slots {
+		if number > 0 && len(s.live()) == 0 && p.NoRoom[number] {
+			n++
+		}
+	}
+	return n
 }
 
 // conclude completes the rollout, or fails it at its deadline. Replicas without room keep it neither from completing
@@ -343,9 +323,9 @@ func (p *position) conclude() []Step {
 			if p.migrating() && !p.NoRoom[0] {
 				open++
 			}
-		case s.fresh != nil && s.fresh.Ready:
+		case slices.ContainsFunc(s.live(), func(r *Replica) bool { return r.Ready && r.Release == p.Target }):
 			ready++
-		case s.live() > 0 || p.Prepared && !p.NoRoom[number]:
+		case len(s.live()) > 0 || p.Prepared && !p.NoRoom[number]:
 			open++
 		}
 	}

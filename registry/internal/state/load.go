@@ -54,6 +54,11 @@ func (b *Batch) derive(s *muster.State) {
 			u.DesiredRevision = max(u.DesiredRevision, o.DesiredRevision)
 		}
 	}
+	for _, j := range s.VolumeJobs {
+		if u := uses[j.NodeUID]; u != nil {
+			u.DesiredRevision = max(u.DesiredRevision, j.Revision)
+		}
+	}
 	for _, u := range uses {
 		b.allocate(u)
 	}

@@ -41,7 +41,7 @@ static int attempt(const char *what, const char *arg) {
 		       open_by_handle_at(open(arg, O_RDONLY), h, O_RDONLY) >= 0;
 	}
 	if (!strcmp(what, "chroot")) { // the classic way out of a root directory
-		if (chroot("/tmp") != 0) return 0;
+		if (chdir("/") != 0 || chroot("/tmp") != 0) return 0; // it starts outside of the new root
 		for (int i = 0; i < 64; i++)
 			if (chdir("..") != 0) return 0;
 		return chroot(".") == 0 && opens(arg, O_RDONLY);

@@ -1,0 +1,44 @@
+package drivertest
+
+import (
+	"context"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/agent/driver"
+)
+
+// LeaseClock implements driver.Leases.
+func (f *Fake) LeaseClock() time.Duration { return time.Since(f.host.created) }
+
+// RenewLeases implements driver.Leases.
+func (f *Fake) RenewLeases(_ context.Context, ends map[string]time.Duration) error {
+	h := f.host
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for name, end := range ends {
+		before, had := h.leases[name]
+		if m := h.machines[name]; !had || m == nil || m.status.State == driver.Exited || f.LeaseClock() < before {
+			h.leases[name] = end
+		}
+	}
+	return nil
+}
+
+// enforceLease ends a machine at the end of its lease.
+func (h *Host) enforceLease(m *machine) {
+	for {
+		h.mu.Lock()
+		left := h.leases[m.process.Spec.Machine] - time.Since(h.created)
+		h.mu.Unlock()
+		if left <= 0 {
+			h.end(m, nil, muster.LeaseExpired)
+			return
+		}
+		select {
+		case <-m.ended:
+			return
+		case <-time.After(left):
+		}
+	}
+}

@@ -1,0 +1,40 @@
+package agent
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/agent/driver"
+)
+
+// leaseClock returns the time by which leases count; 0 if the driver has no leases.
+func (a *Agent) leaseClock() time.Duration {
+	if host, ok := a.o.Driver.(driver.Leases); ok {
+		return host.LeaseClock()
+	}
+	return 0
+}
+
+func hasLeases(desired *muster.Assignments) bool {
+	return desired != nil && slices.ContainsFunc(desired.Instances, func(w *muster.Assignment) bool { return w.Lease > 0 })
+}
+
+// renewLeases renews the leases of the assignments. They count from asked, the time of the request, so a response that
+// was delayed extends nothing.
+func (a *Agent) renewLeases(ctx context.Context, desired *muster.Assignments, asked time.Duration) {
+	host, ok := a.o.Driver.(driver.Leases)
+	if !ok {
+		return
+	}
+	ends := map[string]time.Duration{}
+	for _, w := range desired.Instances {
+		if w.Lease > 0 {
+			ends[w.Machine] = asked + w.Lease
+		}
+	}
+	if err := host.RenewLeases(ctx, ends); err != nil {
+		a.o.Logger.Error("cannot renew leases; exclusive replicas will stop", "node", a.o.ID, "err", err)
+	}
+}

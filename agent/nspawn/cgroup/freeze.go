@@ -1,0 +1,81 @@
+package cgroup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+const freezeFile = "cgroup.freeze"
+
+// Freeze stops the processes of the group, and waits until they have stopped. It spares the groups inside it that have
+// the process spared, and returns an error unless the process needed has stopped. Call Thaw after an error too.
+func (g Group) Freeze(ctx context.Context, spared, needed int) error {
+	top, ok := g.Dirs[unified]
+	if _, err := os.Stat(filepath.Join(top, freezeFile)); !ok || err != nil {
+		return errors.New("the host has no cgroup2 hierarchy with a freezer")
+	}
+	dirs, err := tree(top)
+	if err != nil {
+		return err
+	}
+	var frozen []string
+	found := false
+	for _, dir := range dirs {
+		pids, err := procs(dir)
+		if err != nil {
+			return err
+		}
+		if slices.Contains(pids, spared) || slices.Contains(frozen, filepath.Dir(dir)) {
+			continue
+		}
+		if err := write(filepath.Join(dir, freezeFile), "1"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("freeze cgroup: %w", err)
+		}
+		frozen, found = append(frozen, dir), found || slices.Contains(pids, needed)
+	}
+	if !found {
+		return fmt.Errorf("cgroup %s has no separate group with process %d", top, needed)
+	}
+	for _, dir := range frozen {
+		if err := awaitFrozen(ctx, dir); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func awaitFrozen(ctx context.Context, dir string) error {
+	for {
+		events, err := os.ReadFile(filepath.Join(dir, "cgroup.events"))
+		if err != nil || strings.Contains(string(events), "frozen 1") {
+			return nil //nolint:nilerr // the group was removed, so nothing runs in it
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("the processes of cgroup %s do not stop: %w", dir, ctx.Err())
+		case <-time.After(2 * time.Millisecond):
+		}
+	}
+}
+
+// Thaw lets the processes of the group and of those inside it continue. A group that does not exist has none.
+func (g Group) Thaw() error {
+	top, ok := g.Dirs[unified]
+	if !ok {
+		return nil
+	}
+	dirs, err := tree(top)
+	for _, dir := range dirs {
+		if failed := write(filepath.Join(dir, freezeFile), "0"); !errors.Is(failed, fs.ErrNotExist) {
+			err = errors.Join(err, failed)
+		}
+	}
+	return err
+}

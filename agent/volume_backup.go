@@ -1,0 +1,196 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/restic"
+)
+
+const (
+	// hookLimit is the timeout of the commands before and after a backup.
+	hookLimit = time.Hour
+	// lastHookLimit is the timeout of the command after a backup that was interrupted.
+	lastHookLimit = 5 * time.Second
+	// pauseMargin is how much later than the agent a supervisor ends a pause.
+	pauseMargin = 2 * time.Second
+)
+
+// volumeCopy is the backup of one volume in progress.
+type volumeCopy struct {
+	name   string
+	draft  string    // id of the snapshot that was made while writers ran; empty: none
+	since  time.Time // when the draft began
+	backup *muster.VolumeBackup
+}
+
+// backUp carries out a BackupTask.
+func (a *Agent) backUp(ctx context.Context, t *volumeTask) error {
+	var copies []*volumeCopy
+	for _, o := range t.Volumes {
+		if err := t.session.Prepare(ctx, o.Name); err != nil {
+			return err
+		}
+		copies = append(copies, &volumeCopy{name: o.Name})
+	}
+	err := a.hook(ctx, t, "beforeBackup", t.Policy.Before)
+	if err == nil {
+		err = a.copyVolumes(ctx, t, copies)
+	}
+	last := ctx
+	if ctx.Err() != nil { // the command may have to undo what the first one has done
+		var cancel context.CancelFunc
+		last, cancel = context.WithTimeout(context.WithoutCancel(ctx), lastHookLimit)
+		defer cancel()
+	}
+	failures := []error{err, a.hook(last, t, "afterBackup", t.Policy.After)}
+	for _, c := range copies {
+		failures = append(failures, t.retain(ctx, c))
+	}
+	if k := slices.IndexFunc(failures, func(err error) bool { return err != nil }); k >= 0 {
+		return failures[k]
+	}
+	return nil
+}
+
+// hook runs a command of the policy in the task's replica, if there is one.
+func (a *Agent) hook(ctx context.Context, t *volumeTask, name string, command []string) error {
+	if len(command) == 0 || t.Service == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, hookLimit)
+	defer cancel()
+	if err := a.services.RunBeside(ctx, t.Service, command); err != nil {
+		return fmt.Errorf("the app's %s has failed: %w", name, err)
+	}
+	return nil
+}
+
+// copyVolumes makes the snapshots. It first makes drafts while the instances run. Then it pauses these, and reads only
+// the files that have changed since.
+func (a *Agent) copyVolumes(ctx context.Context, t *volumeTask, copies []*volumeCopy) (err error) {
+	if t.Policy.Pause == 0 {
+		return t.snapshot(ctx, copies)
+	}
+	for _, c := range copies {
+		if c.since, err = restic.Settle(filepath.Join(t.dir, c.name)); err != nil {
+			return err
+		}
+		defer func() { _ = restic.MarkChanged(filepath.Join(t.dir, c.name), c.since) }() // for the next backup
+		draft, err := t.session.Backup(ctx, restic.Source{Dir: t.dir, Volume: c.name, At: t.now(), Draft: true})
+		if err != nil {
+			return err
+		}
+		c.draft = draft.ID
+	}
+	return a.whilePaused(ctx, t, copies)
+}
+
+// writers returns the running machines that can write to a volume of a task.
+func (a *Agent) writers(ctx context.Context, t *volumeTask) (names []string, err error) {
+	machines, err := a.o.Driver.List(ctx)
+	writes := func(m muster.VolumeMount) bool {
+		return !m.ReadOnly && slices.ContainsFunc(t.Volumes, func(o muster.JobVolume) bool { return o.Name == m.Name })
+	}
+	for _, m := range machines {
+		if m.State == driver.Running && slices.ContainsFunc(m.Spec.Volumes, writes) {
+			names = append(names, m.Spec.Machine)
+		}
+	}
+	return names, err
+}
+
+// whilePaused makes the snapshots while no instance can write to the volumes.
+func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, copies []*volumeCopy) (err error) {
+	writers, err := a.writers(ctx, t)
+	if err != nil {
+		return err
+	}
+	limited, began := ctx, time.Now()
+	if len(writers) > 0 {
+		var cancel context.CancelFunc
+		limited, cancel = context.WithTimeoutCause(ctx, t.Policy.Pause, fmt.Errorf("the files that changed during the "+
+			"backup could not be copied within a pause of %s: allow a longer one with --backup-pause", t.Policy.Pause))
+		defer cancel()
+		defer func() { t.result.PausedMs = int(time.Since(began).Milliseconds()) }()
+	}
+	torn := func(cause error) error { // the snapshots may not be from one moment
+		for _, c := range copies {
+			if c.backup != nil {
+				cause, c.backup = errors.Join(cause, t.session.Forget(ctx, c.name, []string{c.backup.ID})), nil
+			}
+		}
+		return cause
+	}
+	for _, machine := range writers {
+		resume, failed := t.host.Pause(limited, machine, t.Policy.Pause+pauseMargin)
+		if failed != nil {
+			return fmt.Errorf("%s cannot be paused: %w; --backup-pause 0s backs up without a pause", machine, failed)
+		}
+		defer func() {
+			if late := resume(); late != nil {
+				err = torn(errors.Join(err, late))
+			}
+		}()
+	}
+	for _, c := range copies {
+		if err := restic.MarkChanged(filepath.Join(t.dir, c.name), c.since); err != nil {
+			return err
+		}
+	}
+	if err := t.snapshot(limited, copies); err != nil {
+		return err
+	}
+	now, err := a.writers(ctx, t)
+	if slices.ContainsFunc(now, func(machine string) bool { return !slices.Contains(writers, machine) }) {
+		return torn(errors.New("an instance with the volume has started during the backup"))
+	}
+	return err
+}
+
+// snapshot makes the final snapshots.
+func (t *volumeTask) snapshot(ctx context.Context, copies []*volumeCopy) error {
+	at := t.now()
+	for _, c := range copies {
+		b, err := t.session.Backup(ctx, restic.Source{Dir: t.dir, Volume: c.name, At: at, Parent: c.draft})
+		if err != nil {
+			return err
+		}
+		c.backup = &b
+	}
+	return nil
+}
+
+// now returns the time by the server's clock, so that backups from nodes with different clocks are in order.
+func (t *volumeTask) now() time.Time { return t.Now.Add(time.Since(t.fetched)) }
+
+// retain deletes the snapshots of a volume that are no longer needed, and adds the others to the result. After a
+// failure, it deletes drafts only along with a backup: their data shortens the next attempt.
+func (t *volumeTask) retain(ctx context.Context, c *volumeCopy) error {
+	backups, drafts, err := t.session.Snapshots(ctx, c.name)
+	if err != nil {
+		return err
+	}
+	made, always := "", t.Retain
+	if c.backup != nil {
+		made, always = c.backup.ID, append(slices.Clone(always), c.backup.ID)
+	}
+	kept, expired := restic.Retain(backups, t.Policy.Keep, t.Policy.KeepDays, always)
+	if k := slices.IndexFunc(kept, func(b muster.VolumeBackup) bool { return b.ID == made }); k >= 0 {
+		kept[k].Size = c.backup.Size
+	}
+	t.note(c.name, made, kept)
+	if len(expired) == 0 && (made == "" || len(drafts) == 0) {
+		return nil
+	}
+	if err := t.session.Forget(ctx, c.name, append(expired, drafts...)); err != nil {
+		return fmt.Errorf("old backups could not be deleted: %w", err)
+	}
+	return nil
+}

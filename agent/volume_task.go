@@ -1,0 +1,226 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/restic"
+)
+
+// volumeHost is a driver that can run volume tasks.
+type volumeHost interface {
+	driver.Volumes
+	driver.VolumeFiles
+}
+
+// taskID identifies a task: a job has at most one of each kind.
+type taskID struct {
+	job  string
+	kind muster.VolumeTaskKind
+}
+
+// features returns the features of this agent on its node.
+func (a *Agent) features() []string {
+	features := muster.Features()
+	if _, ok := a.o.Driver.(volumeHost); ok && restic.Installed() {
+		features = append(features, muster.FeatureRestic)
+	}
+	return features
+}
+
+// runVolumeTasks runs each assigned task once, and cancels those that are no longer assigned. An agent that restarts
+// runs them again.
+func (a *Agent) runVolumeTasks(ctx context.Context) error {
+	var work sync.WaitGroup
+	defer work.Wait()
+	begun, backups := map[taskID]context.CancelFunc{}, make(chan struct{}, 1)
+	for a.tasksDue.wait(ctx) {
+		a.mu.Lock()
+		tasks, fetched := a.state.desired.VolumeTasks, a.state.fetched
+		for id, cancel := range begun {
+			if !slices.ContainsFunc(tasks, func(t *muster.VolumeTask) bool { return id == taskID{t.Job, t.Kind} }) {
+				cancel()
+				delete(begun, id)
+				delete(a.state.results, id)
+			}
+		}
+		a.mu.Unlock()
+		for _, t := range tasks {
+			id := taskID{t.Job, t.Kind}
+			if begun[id] != nil {
+				continue
+			}
+			ctx, cancel := context.WithCancel(ctx)
+			begun[id] = cancel
+			work.Go(func() { a.runVolumeTask(ctx, &volumeTask{VolumeTask: t, fetched: fetched}, backups) })
+		}
+	}
+	return nil
+}
+
+// volumeTask is a task in progress.
+type volumeTask struct {
+	*muster.VolumeTask
+	fetched time.Time // when the server's clock showed Now
+	host    volumeHost
+	dir     string // of the volumes
+	session *restic.Session
+	result  muster.VolumeTaskResult
+}
+
+// runVolumeTask runs a task and records its result, unless ctx ends. backups lets one backup run at a time.
+func (a *Agent) runVolumeTask(ctx context.Context, t *volumeTask, backups chan struct{}) {
+	if t.Kind == muster.BackupTask {
+		select {
+		case backups <- struct{}{}:
+			defer func() { <-backups }()
+		case <-ctx.Done():
+			return
+		}
+	}
+	began := time.Now()
+	t.result = muster.VolumeTaskResult{Job: t.Job, Kind: t.Kind}
+	err := a.doVolumeTask(ctx, t)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if ctx.Err() != nil {
+		return
+	}
+	if err != nil {
+		t.result.Failure = muster.Printable(err.Error(), muster.MaxReasonBytes)
+		a.o.Logger.Warn("a volume task failed", "job", t.Job, "task", t.Kind, "err", err)
+	} else {
+		a.o.Logger.Info("a volume task is done", "job", t.Job, "task", t.Kind, "took", time.Since(began))
+	}
+	a.state.results[taskID{t.Job, t.Kind}] = t.result
+	a.reportDue.raise()
+}
+
+func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
+	var able bool
+	transport, connected := a.o.Registry.(restic.Transport)
+	if t.host, able = a.o.Driver.(volumeHost); !able || !connected {
+		return errors.New("this node cannot back up or restore volumes")
+	}
+	if err := t.checkNames(); err != nil {
+		return err
+	}
+	if t.dir, err = t.host.VolumesDir(); err != nil {
+		return err
+	}
+	if t.Kind == muster.RenameTask {
+		return a.renameVolumes(ctx, t)
+	}
+	if t.session, err = restic.Open(transport, t.Job, t.Key); err != nil {
+		return err
+	}
+	defer t.session.Close()
+	switch t.Kind {
+	case muster.BackupTask:
+		return a.backUp(ctx, t)
+	case muster.FetchTask, muster.ListTask:
+		for _, o := range t.Volumes {
+			if err := t.fetch(ctx, o); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return errors.New("this agent does not support the task: upgrade it")
+}
+
+// checkNames refuses names that must not be used in paths.
+func (t *volumeTask) checkNames() error {
+	for _, o := range t.Volumes {
+		for _, name := range []string{o.Name, o.As, o.KeptAs, o.Temporary} {
+			if err := muster.CheckName("volume", cmp.Or(name, o.Name)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// note adds the backups of a volume to the result. used is the one that was created or read.
+func (t *volumeTask) note(name, used string, backups []muster.VolumeBackup) {
+	t.result.Volumes = append(t.result.Volumes,
+		muster.VolumeResult{Name: name, Backup: used, Backups: backups[:min(len(backups), muster.MaxListedBackups)]})
+}
+
+// fetch lists the backups of a volume, and for a FetchTask restores one as its temporary volume.
+func (t *volumeTask) fetch(ctx context.Context, o muster.JobVolume) error {
+	backups, _, err := t.session.Snapshots(ctx, o.Name)
+	if err != nil {
+		return err
+	}
+	k := slices.IndexFunc(backups, func(b muster.VolumeBackup) bool { return o.Backup == "" || b.ID == o.Backup })
+	if k < 0 || t.Kind == muster.ListTask {
+		if t.note(o.Name, "", backups); t.Kind == muster.ListTask {
+			return nil
+		}
+		return errors.New("there is no " + missingBackup(o))
+	}
+	defer func() { t.note(o.Name, backups[k].ID, backups) }()
+	// restic creates the volume's directory inside of the target. Both are temporary volumes, so the server has them
+	// deleted if this is interrupted.
+	stage := o.Temporary + "-part"
+	if err := errors.Join(t.host.RemoveVolume(ctx, stage), t.host.RemoveVolume(ctx, o.Temporary)); err != nil {
+		return err
+	}
+	target := filepath.Join(t.dir, stage)
+	if backups[k].Size, err = t.session.Restore(ctx, o.Name, backups[k].ID, target); err != nil {
+		return errors.Join(err, t.host.RemoveVolume(ctx, stage))
+	}
+	return errors.Join(os.Rename(filepath.Join(target, o.Name), filepath.Join(t.dir, o.Temporary)), os.Remove(target))
+}
+
+func missingBackup(o muster.JobVolume) string {
+	if o.Backup == "" {
+		return "backup of the volume " + o.Name
+	}
+	return "backup " + o.Backup + " of the volume " + o.Name + ": see muster volume list-backups " + o.Name
+}
+
+// renameVolumes carries out a RenameTask. It retries until that works, because the volumes must not stay as they are.
+func (a *Agent) renameVolumes(ctx context.Context, t *volumeTask) error {
+	away := a.complaint("a volume cannot be renamed yet")
+	for _, o := range t.Volumes {
+		for err := t.rename(ctx, o); err != nil; err = t.rename(ctx, o) {
+			if away.log(ctx, err, time.Second); !sleep(ctx, time.Second, nil) {
+				return ctx.Err()
+			}
+		}
+	}
+	return nil
+}
+
+// rename skips the steps that an earlier attempt has taken.
+func (t *volumeTask) rename(ctx context.Context, o muster.JobVolume) error {
+	have, err := t.host.Volumes(ctx)
+	if err != nil || o.Temporary != "" && !slices.Contains(have, o.Temporary) {
+		return err
+	}
+	if slices.Contains(have, o.As) && !slices.Contains(have, o.KeptAs) {
+		err = t.host.RenameVolume(ctx, o.As, o.KeptAs)
+	}
+	if err != nil || o.Temporary == "" {
+		return err
+	}
+	return t.host.RenameVolume(ctx, o.Temporary, o.As)
+}
+
+// resultsLocked returns the results of the tasks that have ended.
+func (a *Agent) resultsLocked() []muster.VolumeTaskResult {
+	return slices.SortedFunc(maps.Values(a.state.results), func(x, y muster.VolumeTaskResult) int {
+		return cmp.Or(cmp.Compare(x.Job, y.Job), cmp.Compare(x.Kind, y.Kind))
+	})
+}

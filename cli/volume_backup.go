@@ -1,0 +1,225 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/units"
+)
+
+const aVolume = "the name of a volume"
+
+const volumeBackupLong = `Back a volume up to the server's --volume-backup-to, and wait for the result. Instances
+that write to it are paused at the end, usually for a second or two. A volume of an app
+is backed up together with the other volumes of its replica, with the app's settings.`
+
+func (a *app) volumeBackupCommand() *cobra.Command {
+	var every time.Duration
+	var detach bool
+	c := &cobra.Command{
+		Use: "backup VOLUME", Short: "Back a volume up", Long: volumeBackupLong, Args: exactly(1, aVolume),
+		Example: "  muster volume backup pgdata\n  muster volume backup uploads --every 6h",
+		RunE: func(c *cobra.Command, args []string) error {
+			if c.Flags().Changed("every") {
+				return a.scheduleBackups(c.Context(), args[0], every)
+			}
+			return a.runJob(c.Context(), detach, (*client.Client).BackUpVolume, args[0])
+		},
+	}
+	c.Flags().DurationVar(&every, "every", 0,
+		"set a schedule for a volume without an app, instead of one backup; 0s: end it")
+	detachFlag(c, &detach)
+	return c
+}
+
+func (a *app) scheduleBackups(ctx context.Context, name string, every time.Duration) error {
+	api, err := a.connect()
+	if err != nil {
+		return err
+	}
+	o, err := api.ScheduleVolumeBackups(ctx, name, every)
+	if err != nil {
+		return err
+	}
+	return a.write(o, func(w io.Writer) {
+		if every == 0 {
+			_, _ = fmt.Fprintf(w, "%s has no schedule; its backups stay\n", name)
+			return
+		}
+		_, _ = fmt.Fprintf(w, "%s is backed up every %s; see muster volume list-backups\n", name, span(every))
+	})
+}
+
+const volumeRestoreLong = `Restore a backup as a volume, and wait for the result. No instance may use the volume;
+stop its app first. A volume that has the name is renamed and kept, on every node. For
+the app of a lost node, muster app recover does all steps.`
+
+func (a *app) volumeRestoreCommand() *cobra.Command {
+	var in muster.RestoreVolumeInput
+	var node string
+	var detach bool
+	c := &cobra.Command{
+		Use: "restore VOLUME", Short: "Restore a backup of a volume", Long: volumeRestoreLong, Args: exactly(1, aVolume),
+		Example: "  muster volume restore pgdata\n  muster volume restore pgdata --backup 4f1c9a02 --as pgdata-monday",
+		RunE: func(c *cobra.Command, args []string) error {
+			restore := func(api *client.Client, ctx context.Context, name string) (*muster.VolumeJob, error) {
+				in.Name, in.NodeID = name, given(node)
+				return api.RestoreVolume(ctx, in)
+			}
+			return a.runJob(c.Context(), detach, restore, args[0])
+		},
+	}
+	c.Flags().StringVar(&in.Backup, "backup", "", "`ID` of the backup; if unset, the newest")
+	c.Flags().StringVar(&in.As, "as", "", "`NAME` of the restored volume, to leave the present one as it is")
+	c.Flags().StringVar(&node, "node", "", "`NODE` for the volume, by id or uid; if unset, its present one or any")
+	detachFlag(c, &detach)
+	return c
+}
+
+const volumeVerifyLong = `Restore the newest backup of a volume into a temporary one, and wait for the result. For
+a volume of an app, a replica without a network must then pass its checks with the data.`
+
+func (a *app) volumeVerifyCommand() *cobra.Command {
+	var detach bool
+	c := &cobra.Command{
+		Use: "verify VOLUME", Short: "Test that the newest backup can be restored", Long: volumeVerifyLong,
+		Args: exactly(1, aVolume),
+		RunE: func(c *cobra.Command, args []string) error {
+			return a.runJob(c.Context(), detach, (*client.Client).VerifyVolumeBackup, args[0])
+		},
+	}
+	detachFlag(c, &detach)
+	return c
+}
+
+func (a *app) volumeListBackupsCommand() *cobra.Command {
+	var scan bool
+	c := &cobra.Command{
+		Use: "list-backups [VOLUME]", Short: "List the backups of a volume, or the newest one of each",
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) > 1 || scan && len(args) == 0 {
+				return exactly(1, aVolume)(c, args)
+			}
+			api, err := a.connect()
+			if err != nil {
+				return err
+			}
+			if len(args) == 1 {
+				return a.listBackups(c.Context(), api, args[0], scan)
+			}
+			records, err := collect(api.AllVolumeRecords(c.Context()))
+			if err != nil {
+				return err
+			}
+			return a.write(inJSON(records), func(w io.Writer) { printRecords(w, records) })
+		},
+	}
+	c.Flags().BoolVar(&scan, "scan", false, "read the repository first, for backups that this server does not know")
+	return c
+}
+
+func (a *app) listBackups(ctx context.Context, api *client.Client, name string, scan bool) error {
+	if scan {
+		j, err := api.ScanVolumeBackups(ctx, name)
+		if err == nil {
+			_, err = a.awaitJob(ctx, api, j)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	o, err := api.VolumeRecord(ctx, name)
+	if err != nil {
+		return err
+	}
+	if o == nil {
+		return muster.Errorf(muster.NotFound, "the server knows no backup of a volume %s: see muster volume "+
+			"list-backups, or search the repository with --scan", quote(name))
+	}
+	return a.write(inJSON(o), func(w io.Writer) {
+		fields(w, a.painter(), "volume", o.Name, "app", o.App, "every", interval(o.Every), "last failure", o.Failure,
+			"verified", verificationText(o.Verification), "kept copies", keptText(o))
+		t := &table{whole: []int{0, 1}}
+		t.add("BACKUP", "DATA AS OF", "AGE", "SIZE")
+		for _, b := range o.Backups {
+			size := ""
+			if b.Size > 0 {
+				size = units.FormatSize(b.Size)
+			}
+			t.add(b.ID, timestamp(b.At), ago(time.Now(), b.At), size)
+		}
+		_, _ = fmt.Fprintln(w)
+		t.print(w)
+	})
+}
+
+func interval(every time.Duration) string {
+	if every == 0 {
+		return ""
+	}
+	return span(every)
+}
+
+// printRecords prints one row for each volume, and below them what needs attention.
+func printRecords(w io.Writer, records []*muster.VolumeRecord) {
+	t := &table{whole: []int{0, 1, 2, 3, 4}}
+	t.add("VOLUME", "APP", "EVERY", "BACKUPS", "NEWEST", "VERIFIED")
+	for _, o := range records {
+		newest, verified := "", verificationText(o.Verification)
+		if len(o.Backups) > 0 {
+			newest = ago(time.Now(), o.Backups[0].At) + " ago"
+		}
+		if o.Verification != nil && !o.Verification.Restorable {
+			verified = "no"
+		}
+		t.add(o.Name, o.App, interval(o.Every), strconv.Itoa(len(o.Backups)), newest, verified)
+	}
+	t.print(w)
+	for _, o := range records {
+		if o.Failure != "" {
+			_, _ = fmt.Fprintf(w, "%s: the last backup has failed: %s\n", o.Name, oneLine(o.Failure))
+		}
+		if o.Verification != nil && !o.Verification.Restorable {
+			_, _ = fmt.Fprintf(w, "%s: %s\n", o.Name, oneLine(verificationText(o.Verification)))
+		}
+		if len(o.Kept) > 0 {
+			_, _ = fmt.Fprintf(w, "%s: a restore has kept the former data as %s\n", o.Name, keptText(o))
+		}
+	}
+}
+
+func verificationText(v *muster.Verification) string {
+	switch {
+	case v == nil:
+		return ""
+	case !v.Restorable:
+		return "the test restore at " + timestamp(v.At) + " has failed: " + v.Reason
+	}
+	return restorableText(v.DataAt, v.Took, v.Checked)
+}
+
+func restorableText(dataAt *time.Time, took time.Duration, checked bool) string {
+	text := fmt.Sprintf("restorable, as of %s, in %s", moment(dataAt), span(max(took.Round(time.Second), time.Second)))
+	if !checked {
+		text += " (files only)"
+	}
+	return text
+}
+
+func keptText(o *muster.VolumeRecord) string {
+	texts := make([]string, len(o.Kept))
+	for k, kept := range o.Kept {
+		texts[k] = kept.Name + " on " + string(kept.Node)
+	}
+	if len(texts) == 0 {
+		return ""
+	}
+	return listed(texts, "and")
+}

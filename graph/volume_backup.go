@@ -1,0 +1,132 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/graph/generated"
+)
+
+// valueOf returns the value of an optional field, or zero.
+func valueOf[T any](field *T) (value T) {
+	if field != nil {
+		value = *field
+	}
+	return value
+}
+
+func (r *appResolver) BackupPolicy(_ context.Context, a *muster.App) (*muster.BackupPolicy, error) {
+	return a.Backup.Policy(), nil
+}
+
+func (r *appResolver) VolumeRecords(_ context.Context, a *muster.App) ([]*muster.VolumeRecord, error) {
+	return r.registry.VolumeRecordsOf(a), nil
+}
+
+func (r *queryResolver) VolumeRecord(ctx context.Context, name string) (*muster.VolumeRecord, error) {
+	return r.registry.Seen(ctx).VolumeRecord(name), nil
+}
+
+func (r *queryResolver) VolumeRecords(
+	ctx context.Context, first *int, after *string,
+) (*muster.VolumeRecordConnection, error) {
+	return r.registry.Seen(ctx).VolumeRecords(muster.PageInput{First: first, After: after})
+}
+
+func (r *queryResolver) VolumeJob(ctx context.Context, id string) (*muster.VolumeJob, error) {
+	return r.registry.Seen(ctx).VolumeJob(id), nil
+}
+
+func (r *queryResolver) VolumeJobs(ctx context.Context, first *int, after *string) (*muster.VolumeJobConnection, error) {
+	return r.registry.Seen(ctx).VolumeJobs(muster.PageInput{First: first, After: after})
+}
+
+func (r *mutationResolver) BackUpVolume(
+	ctx context.Context, input generated.BackUpVolumeInput,
+) (*generated.BackUpVolumePayload, error) {
+	j, revision, err := r.registry.BackUpVolume(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.BackUpVolumePayload{Job: j, Revision: revision}, nil
+}
+
+func (r *mutationResolver) VerifyVolumeBackup(
+	ctx context.Context, input generated.VerifyVolumeBackupInput,
+) (*generated.VerifyVolumeBackupPayload, error) {
+	j, revision, err := r.registry.VerifyVolumeBackup(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.VerifyVolumeBackupPayload{Job: j, Revision: revision}, nil
+}
+
+func (r *mutationResolver) ScanVolumeBackups(
+	ctx context.Context, input generated.ScanVolumeBackupsInput,
+) (*generated.ScanVolumeBackupsPayload, error) {
+	j, revision, err := r.registry.ScanVolumeBackups(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.ScanVolumeBackupsPayload{Job: j, Revision: revision}, nil
+}
+
+func (r *mutationResolver) RestoreVolume(
+	ctx context.Context, input muster.RestoreVolumeInput,
+) (*generated.RestoreVolumePayload, error) {
+	j, revision, err := r.registry.RestoreVolume(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RestoreVolumePayload{Job: j, Revision: revision}, nil
+}
+
+func (r *mutationResolver) CancelVolumeJob(
+	ctx context.Context, input generated.CancelVolumeJobInput,
+) (*generated.CancelVolumeJobPayload, error) {
+	j, revision, err := r.registry.CancelVolumeJob(ctx, input.ID)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.CancelVolumeJobPayload{Job: j, Revision: revision}, nil
+}
+
+func (r *mutationResolver) ScheduleVolumeBackups(
+	ctx context.Context, input generated.ScheduleVolumeBackupsInput,
+) (*generated.ScheduleVolumeBackupsPayload, error) {
+	o, revision, err := r.registry.ScheduleVolumeBackups(ctx, input.Name, input.Every)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.ScheduleVolumeBackupsPayload{Record: o, Revision: revision}, nil
+}
+
+func (r *mutationResolver) SetVolumeBackupKey(
+	ctx context.Context, input generated.SetVolumeBackupKeyInput,
+) (*generated.SetVolumeBackupKeyPayload, error) {
+	key, revision, err := r.registry.SetVolumeBackupKey(ctx, valueOf(input.Key), valueOf(input.Replace))
+	if err != nil {
+		return nil, err
+	}
+	return &generated.SetVolumeBackupKeyPayload{Key: &key, Revision: revision}, nil
+}
+
+func (r *mutationResolver) RevealVolumeBackupKey(
+	ctx context.Context, input generated.RevealVolumeBackupKeyInput,
+) (*generated.RevealVolumeBackupKeyPayload, error) {
+	key, revision, err := r.registry.RevealVolumeBackupKey(ctx, valueOf(input.Reason))
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RevealVolumeBackupKeyPayload{Key: &key, Revision: revision}, nil
+}
+
+func (r *mutationResolver) RecoverApp(
+	ctx context.Context, input muster.RecoverAppInput,
+) (*generated.RecoverAppPayload, error) {
+	out, err := r.registry.RecoverApp(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RecoverAppPayload{App: out.App, Jobs: out.Jobs, Revision: out.Revision}, nil
+}

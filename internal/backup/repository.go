@@ -1,0 +1,159 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/muster-cloud/muster"
+)
+
+// Repositories stores the files of restic's repositories in a directory or a bucket, in the layout in which restic
+// reads them there by itself. Names are relative paths that the caller has checked. Its methods are safe for concurrent
+// use.
+type Repositories interface {
+	// String returns the path or URL of the place, without secrets.
+	String() string
+	// Walk lists the complete files below a directory, by their last name. A missing directory has none.
+	Walk(ctx context.Context, dir string) ([]Stored, error)
+	// MakeDir creates a directory, if the place has directories.
+	MakeDir(ctx context.Context, dir string) error
+	// Put stores a file of a size in bytes. It appears only after everything has been stored.
+	Put(ctx context.Context, name string, size int64, content io.Reader) error
+	// Get returns the content of a file. The caller closes it. NOT_FOUND: there is none.
+	Get(ctx context.Context, name string) (io.ReadSeekCloser, error)
+	// Delete deletes a file. A missing file is no error.
+	Delete(ctx context.Context, name string) error
+}
+
+// OpenRepositories opens a place as OpenTarget does.
+func OpenRepositories(place string) (Repositories, error) {
+	target, err := OpenTarget(place)
+	if err != nil {
+		return nil, err
+	}
+	return target.(Repositories), nil //nolint:forcetypeassert // both kinds of targets are
+}
+
+// missing returns nil if err says that something is missing in the directory, but not the directory itself, whose file
+// system may not be mounted. Otherwise it returns an error with the next step.
+func (d directory) missing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		_, err = os.Stat(d.path)
+	}
+	if err != nil {
+		return d.failed(err)
+	}
+	return nil
+}
+
+func (d directory) Walk(_ context.Context, dir string) (found []Stored, err error) {
+	err = filepath.WalkDir(filepath.Join(d.path, dir), func(_ string, e fs.DirEntry, err error) error {
+		if err != nil || !e.Type().IsRegular() || strings.HasPrefix(e.Name(), ".") {
+			return err
+		}
+		info, err := e.Info()
+		if err == nil {
+			found = append(found, Stored{Name: e.Name(), Size: info.Size()})
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	})
+	return found, d.missing(err)
+}
+
+func (d directory) MakeDir(_ context.Context, dir string) error {
+	_, err := os.Stat(d.path)
+	if err == nil {
+		err = os.MkdirAll(filepath.Join(d.path, dir), 0o700)
+	}
+	if err != nil {
+		return d.failed(err)
+	}
+	return nil
+}
+
+func (d directory) Put(ctx context.Context, name string, size int64, content io.Reader) error {
+	if err := d.MakeDir(ctx, path.Dir(name)); err != nil {
+		return err
+	}
+	if err := (directory{filepath.Join(d.path, path.Dir(name))}).CleanUp(ctx, ""); err != nil {
+		return err
+	}
+	return d.Write(ctx, name, size, func(w io.Writer) error {
+		_, err := io.Copy(w, content)
+		return err
+	})
+}
+
+func (d directory) Get(_ context.Context, name string) (io.ReadSeekCloser, error) {
+	f, err := os.Open(filepath.Join(d.path, name))
+	if err == nil {
+		return f, nil
+	}
+	if err := d.missing(err); err != nil {
+		return nil, err
+	}
+	return nil, muster.Errorf(muster.NotFound, "%s has no file %s", d.path, name)
+}
+
+func (d directory) Delete(_ context.Context, name string) error {
+	return d.missing(os.Remove(filepath.Join(d.path, name)))
+}
+
+func (b *bucket) Walk(ctx context.Context, dir string) (found []Stored, err error) {
+	if err := b.signs(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // ends the listing
+	for o := range b.client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + dir + "/", Recursive: true}) {
+		if o.Err != nil {
+			return nil, b.failed(o.Err)
+		}
+		if !strings.HasSuffix(o.Key, "/") {
+			found = append(found, Stored{Name: path.Base(o.Key), Size: o.Size})
+		}
+	}
+	return found, nil
+}
+
+func (b *bucket) MakeDir(context.Context, string) error { return b.signs() }
+
+func (b *bucket) Put(ctx context.Context, name string, size int64, content io.Reader) error {
+	if err := b.signs(); err != nil {
+		return err
+	}
+	// The client stops reading after size bytes, before the content could report that it is damaged.
+	whole := make([]byte, size)
+	if _, err := io.ReadFull(content, whole); err != nil {
+		return err
+	}
+	if _, err := io.Copy(io.Discard, content); err != nil {
+		return err
+	}
+	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true}
+	if _, err := b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(whole), size, options); err != nil {
+		return b.failed(err)
+	}
+	return nil
+}
+
+func (b *bucket) Get(ctx context.Context, name string) (io.ReadSeekCloser, error) {
+	object, err := b.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return object.(*minio.Object), nil //nolint:forcetypeassert // Open returns nothing else
+}
+
+func (b *bucket) Delete(ctx context.Context, name string) error { return b.Remove(ctx, name) }

@@ -1,0 +1,153 @@
+package restic
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/internal/thread"
+)
+
+const program = "restic"
+
+// Installed reports whether restic is in PATH.
+func Installed() bool {
+	_, err := exec.LookPath(program)
+	return err == nil
+}
+
+// incomplete is the exit status of a backup that could not read all files.
+const incomplete = 3
+
+// run is a call of restic.
+type run struct {
+	volume string
+	args   []string
+	dir    string    // the directory of the volumes, if restic reads the volume; empty otherwise
+	out    io.Writer // nil: the output is dropped
+}
+
+// run runs restic. Its error says what an operator can do about it.
+func (s *Session) run(ctx context.Context, r run) error {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	s.mu.Lock()
+	s.abort, s.failure = abort, nil
+	s.mu.Unlock()
+	complaints := &complaints{}
+	cmd := exec.CommandContext(ctx, program, append([]string{"--cache-dir", s.cache}, r.args...)...)
+	cmd.Env = []string{
+		"RESTIC_REPOSITORY=rest:" + s.url + "/" + r.volume + "/", "RESTIC_PASSWORD=" + s.key, "TZ=UTC",
+		"TMPDIR=" + s.cache,
+	}
+	cmd.Dir, cmd.Stdout, cmd.Stderr = r.dir, r.out, &lines{each: complaints.add}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	err := thread.Run(func() error { // the signal is sent when this thread ends
+		if r.dir != "" {
+			if err := confine(filepath.Join(r.dir, r.volume)); err != nil {
+				return err
+			}
+		}
+		return cmd.Run()
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	exit, ran := errors.AsType[*exec.ExitError](err)
+	switch s.abort = nil; {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case !ran:
+		return fmt.Errorf("run restic: %w", err)
+	case exit.ExitCode() == incomplete && complaints.vanished > 0 && complaints.others == 0:
+		return nil // files were deleted while it ran
+	case s.failure != nil:
+		return s.failure
+	}
+	return complaints.explain(r, exit, s.url)
+}
+
+// confine makes a volume read-only for the calling thread and its children, and keeps them from following symbolic
+// links in it. Otherwise an instance could replace a directory by a link, and get files of the host into its backup.
+func confine(volume string) error {
+	const flags = unix.MS_REMOUNT | unix.MS_BIND | unix.MS_RDONLY | unix.MS_NODEV | unix.MS_NOSYMFOLLOW
+	err := unix.Unshare(unix.CLONE_NEWNS)
+	if err == nil {
+		err = unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, "")
+	}
+	if err == nil {
+		err = unix.Mount(volume, volume, "", unix.MS_BIND, "")
+	}
+	if err == nil {
+		err = unix.Mount("", volume, "", flags, "")
+	}
+	if err != nil {
+		return &os.PathError{Op: "mount", Path: volume, Err: err}
+	}
+	return nil
+}
+
+// complaints sums up what restic writes to its standard error.
+type complaints struct {
+	vanished, others int // files that it could not read
+	first, last      string
+	wrongKey, full   bool
+}
+
+func (c *complaints) add(line string) {
+	isFile := strings.Contains(line, `"message_type":"error"`)
+	switch {
+	case isFile && (strings.Contains(line, `"Err":2}`) || strings.Contains(line, "no such file or directory")):
+		c.vanished++
+		return
+	case isFile:
+		c.others++
+	}
+	c.wrongKey = c.wrongKey || strings.Contains(line, "wrong password")
+	c.full = c.full || strings.Contains(line, "no space left on device")
+	if line = strings.TrimSpace(line); line != "" && c.first == "" {
+		c.first = line
+	} else if strings.HasPrefix(line, "Fatal") {
+		c.last = line
+	}
+}
+
+func (c *complaints) explain(r run, exit error, url string) error {
+	switch {
+	case c.wrongKey:
+		return fmt.Errorf("the server's key does not open the backups of %s: give it the key that they were made "+
+			"with, by muster volume key import --replace", r.volume)
+	case c.full:
+		return errors.New("the disk of the node is full")
+	}
+	text := strings.ReplaceAll(fmt.Sprintf("%.300s %.200s", c.first, c.last), url, "")
+	return fmt.Errorf("restic %s has failed (%w): %s", r.args[0], exit, strings.TrimSpace(text))
+}
+
+// lines passes each line that is written to it to a function, without the part beyond 64 KiB.
+type lines struct {
+	each func(string)
+	line []byte
+}
+
+func (l *lines) Write(p []byte) (int, error) {
+	for rest := p; len(rest) > 0; {
+		part, after, whole := bytes.Cut(rest, []byte("\n"))
+		l.line, rest = append(l.line, part[:min(len(part), 64<<10-len(l.line))]...), after
+		if whole {
+			l.each(string(l.line))
+			l.line = l.line[:0]
+		}
+	}
+	return len(p), nil
+}

@@ -1,0 +1,144 @@
+package restic
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Transport sends requests of restic's REST protocol to the server. *client.Client implements it.
+type Transport interface {
+	// RepositoryRequest sends a request whose path begins with the name of a volume. It returns responses of any status.
+	RepositoryRequest(job string, request *http.Request) (*http.Response, error)
+}
+
+// patience is how long requests may fail before restic is ended. It outlasts a restart of the server.
+const patience = 20 * time.Second
+
+// Session runs restic for one job. Its methods must not be called concurrently.
+type Session struct {
+	transport Transport
+	job, key  string
+	url       string // of the forwarder, with a secret that keeps other users of the host out
+	cache     string // directory
+	server    *http.Server
+	serving   sync.WaitGroup
+
+	mu      sync.Mutex
+	failure error                   // of the last request; nil if it succeeded
+	since   time.Time               // of the first failure in a row
+	abort   context.CancelCauseFunc // ends the restic that runs; nil: none does
+}
+
+// Open starts a session with the key of the repositories. The caller closes it.
+func Open(transport Transport, job, key string) (*Session, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, fmt.Errorf("listen for restic: %w", err)
+	}
+	cache, err := os.MkdirTemp("", "muster-restic-")
+	if err != nil {
+		return nil, errors.Join(err, listener.Close())
+	}
+	secret := "/" + rand.Text()
+	s := &Session{transport: transport, job: job, key: key, cache: cache}
+	s.url = "http://" + listener.Addr().String() + secret
+	s.server = &http.Server{Handler: http.StripPrefix(secret+"/", s), ReadHeaderTimeout: time.Minute}
+	s.serving.Go(func() { _ = s.server.Serve(listener) })
+	return s, nil
+}
+
+// Close ends the session and deletes its cache.
+func (s *Session) Close() {
+	_ = s.server.Close()
+	s.serving.Wait()
+	_ = os.RemoveAll(s.cache)
+}
+
+// ServeHTTP forwards a request of restic. It ends restic when retries are useless, which restic would try for minutes.
+func (s *Session) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	response, err := s.send(r)
+	s.mu.Lock()
+	if err != nil && r.Context().Err() == nil {
+		if s.failure == nil {
+			s.since = time.Now()
+		}
+		_, final := errors.AsType[refusal](err)
+		if s.failure = err; s.abort != nil && (final || time.Since(s.since) > patience) {
+			s.abort(err)
+		}
+	} else if err == nil {
+		s.failure = nil
+	}
+	s.mu.Unlock()
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	defer response.Body.Close()
+	for _, name := range []string{"Content-Type", "Content-Length", "Content-Range"} {
+		w.Header()[name] = response.Header[name]
+	}
+	w.WriteHeader(response.StatusCode)
+	_, _ = io.Copy(w, response.Body) // restic notices a short response
+}
+
+// refusal is a failure that a retry does not change.
+type refusal struct{ error }
+
+// send returns a response that has succeeded or found nothing, or else the server's reason.
+func (s *Session) send(r *http.Request) (*http.Response, error) {
+	response, err := s.transport.RepositoryRequest(s.job, r)
+	if err != nil {
+		return nil, err
+	}
+	status := response.StatusCode
+	if status < 300 || status == http.StatusNotFound || status == http.StatusRequestedRangeNotSatisfiable {
+		return response, nil
+	}
+	defer response.Body.Close()
+	err = errors.New("the server has answered " + response.Status)
+	var body struct{ Errors []struct{ Message string } }
+	if json.NewDecoder(io.LimitReader(response.Body, 64<<10)).Decode(&body) == nil && len(body.Errors) > 0 {
+		err = errors.New(body.Errors[0].Message)
+	}
+	if status < 500 && status != http.StatusTooManyRequests || status == http.StatusInsufficientStorage {
+		err = refusal{err}
+	}
+	return nil, err
+}
+
+// ask sends a request without a body, with retries, and returns the response's body; nil if nothing was found.
+func (s *Session) ask(ctx context.Context, method string, path ...string) ([]byte, error) {
+	for began := time.Now(); ; {
+		request, err := http.NewRequestWithContext(ctx, method, strings.Join(path, "/"), nil)
+		if err != nil {
+			return nil, err
+		}
+		response, err := s.send(request)
+		if err == nil {
+			defer response.Body.Close()
+			if response.StatusCode == http.StatusNotFound {
+				return nil, nil
+			}
+			return io.ReadAll(response.Body)
+		}
+		if _, final := errors.AsType[refusal](err); final || time.Since(began) > patience {
+			return nil, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-time.After(time.Second):
+		}
+	}
+}

@@ -1,0 +1,186 @@
+package registry
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/muster-cloud/muster"
+)
+
+// Recovery is the result of RecoverApp.
+type Recovery struct {
+	App      *muster.App
+	Jobs     []*muster.VolumeJob // one for each node to which volumes are restored
+	Revision int64
+}
+
+// RecoverApp gives up the replicas of an app on nodes that are not HEALTHY, and restores their volumes elsewhere. The
+// replicas start again when the jobs have succeeded. A node that returns stops its replicas, and keeps its volumes under
+// other names. CONFLICT: nothing is lost, or a volume has no backup; NO_CAPACITY: no other node fits.
+func (r *Registry) RecoverApp(ctx context.Context, in muster.RecoverAppInput) (*Recovery, error) {
+	out := &Recovery{}
+	var err error
+	_, out.Revision, err = r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (_ *muster.VolumeJob, err error) {
+		a, err := changeableApp(v, in.ID)
+		if err != nil {
+			return nil, err
+		}
+		groups := lostVolumes(v, a)
+		replicas := lostReplicas(v, a, groups)
+		if len(groups)+len(replicas) == 0 {
+			return nil, nothingLost(v, a)
+		}
+		if out.Jobs, err = r.recoverVolumes(v, w, groups, &in); err != nil {
+			return nil, err
+		}
+		for _, s := range replicas {
+			s = s.Clone()
+			s.Replica = new(*s.Replica)
+			s.Replica.Abandoned = true
+			w.Service(s, "its app is recovered elsewhere")
+			r.removeService(v, w, s.Clone(), "its app is recovered elsewhere")
+		}
+		out.App = a.Clone()
+		r.order(w, out.App, "a recovery was requested")
+		return nil, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func nothingLost(v View, a *muster.App) error {
+	if isRecovering(v, a) {
+		return muster.Errorf(muster.Conflict, "%s is being recovered already: see muster volume jobs", pathOf(a))
+	}
+	return muster.Errorf(muster.Conflict, "%s has no volume and no replica on a node that is lost; a silent node is "+
+		"UNHEALTHY after some time. To return to a backup, stop the app and run muster volume restore", pathOf(a))
+}
+
+// lostVolumes returns sets with only their lost volumes in backedUp. Replicas that share a volume are in one set.
+func lostVolumes(v View, a *muster.App) (groups []volumeSet) {
+	for _, set := range volumeSets(v, a) {
+		set.backedUp = slices.DeleteFunc(slices.Clone(set.backedUp), func(name string) bool {
+			if j := restoreOf(v, name); j != nil {
+				n := v.NodeByUID(j.NodeUID)
+				return n != nil && n.Status == muster.Healthy
+			}
+			return whereLost(v, name) == ""
+		})
+		switch shares := len(volumeNames(set.release.Spec.Volumes)) > 0; {
+		case len(set.backedUp) == 0:
+		case shares && len(groups) > 0:
+			groups[0].backedUp = append(groups[0].backedUp, set.backedUp...)
+		default:
+			groups = append(groups, set)
+		}
+	}
+	return groups
+}
+
+// lostReplicas returns the replicas on silent nodes that belong to the app, or mount its lost volumes.
+func lostReplicas(v View, a *muster.App, groups []volumeSet) (replicas []*muster.Service) {
+	for other := range v.Apps() {
+		for s := range v.ReplicasOf(other.ID) {
+			i := v.AnyInstance(s.InstanceID)
+			if s.Gone() || s.Replica.Abandoned {
+				continue
+			}
+			uses := slices.ContainsFunc(groups, func(set volumeSet) bool {
+				return slices.ContainsFunc(set.backedUp, func(name string) bool { return mounts(i, name) })
+			})
+			if n := v.NodeByUID(i.NodeUID); uses || other.ID == a.ID && (n == nil || n.Status != muster.Healthy) {
+				replicas = append(replicas, s)
+			}
+		}
+	}
+	return replicas
+}
+
+// recoverVolumes restores each group of volumes on a node that has room for its replica.
+func (r *Registry) recoverVolumes(
+	v View, w *Writes, groups []volumeSet, in *muster.RecoverAppInput,
+) ([]*muster.VolumeJob, error) {
+	jobs := []*muster.VolumeJob{}
+	if len(groups) == 0 {
+		return jobs, nil
+	}
+	if in.Empty {
+		next := muster.VolumeJobIDOf(v.Meta().Sequences[muster.VolumeJobSequence] + 1)
+		for _, set := range groups {
+			for _, name := range set.backedUp {
+				r.replaceCopies(v, w, muster.JobVolume{As: name, KeptAs: r.keptName(name, next)}, "")
+			}
+		}
+		return jobs, nil
+	}
+	if in.Backup != "" && (len(groups) > 1 || len(groups[0].backedUp) > 1) {
+		return nil, muster.InvalidField("backup", "several volumes are lost, and each has its own backups; to choose "+
+			"these, stop the app and run muster volume restore for each")
+	}
+	placer := r.newPlacer(v, groups[0].app)
+	for _, set := range groups {
+		if err := cmp.Or(checkBackedUp(v, set), r.checkTarget()); err != nil {
+			return nil, err
+		}
+		n, err := placer.recoveryNode(v, set, in.NodeID)
+		if err != nil {
+			return nil, err
+		}
+		j := r.newJob(v, muster.RestoreJob, n, len(jobs))
+		j.AppID, j.Replica = set.app.ID, set.number
+		for _, name := range set.backedUp {
+			j.Volumes = append(j.Volumes, muster.JobVolume{Name: name, Backup: in.Backup, As: name})
+		}
+		jobs = append(jobs, j)
+	}
+	return jobs, r.restore(v, w, jobs...)
+}
+
+func checkBackedUp(v View, set volumeSet) error {
+	for _, name := range set.backedUp {
+		if o := v.VolumeRecord(name); o == nil || len(o.Backups) == 0 {
+			return muster.Errorf(muster.Conflict, "the server knows no backup of the volume %s: wait for its node, "+
+				"search with muster volume list-backups %[1]s --scan, or start without the data with --empty", name)
+		}
+	}
+	return nil
+}
+
+// recoveryNode returns a node for a replica whose lost volumes are restored there.
+func (p *placer) recoveryNode(v View, set volumeSet, id *string) (*muster.Node, error) {
+	s, i, err := p.r.newReplica(v, set.release, set.number)
+	if err != nil {
+		return nil, err
+	}
+	need := p.need(v, set.release, s, i)
+	for _, name := range set.backedUp {
+		delete(need.Mounts.Homes, name)
+	}
+	need.Mounts.Restoring = nil
+	if id != nil {
+		n, err := resticNode(v, id, nil)
+		if err != nil {
+			return nil, err
+		}
+		if need.Pinned != "" && need.Pinned != n.UID && i.PinnedNode != "" {
+			return nil, muster.InvalidField("nodeId", "the app may run on %s only", *set.release.Spec.NodeID)
+		}
+		need.Pinned = n.UID
+	}
+	refuse := need.Refuse
+	need.Refuse = func(n *muster.Node) string { return cmp.Or(refuse(n), lacksRestic(n)) }
+	verdict := p.choose(v, need, s)
+	if verdict.Node == nil {
+		advice := "add a node, or make room"
+		if i.PinnedNode != "" {
+			advice = "to let it leave its node, run muster deploy " + pathOf(p.app) + " --reset node first"
+		}
+		return nil, muster.Errorf(muster.NoCapacity, "no node fits %s (%s): %s",
+			s.Name, refusalText(verdict, v.NodeByUID(need.Pinned)), advice)
+	}
+	p.note(set.number, verdict.Node.UID)
+	return verdict.Node, nil
+}

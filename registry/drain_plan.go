@@ -1,0 +1,118 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// PlanDrain returns what a drain would do with each instance that runs on a node. It changes nothing.
+func (r *Registry) PlanDrain(ctx context.Context, id string) ([]*muster.Move, error) {
+	if err := muster.CheckID("id", id); err != nil {
+		return nil, err
+	}
+	seen := r.Seen(ctx).Node(id)
+	if seen == nil {
+		return nil, noNode(id)
+	}
+	moves := []*muster.Move{}
+	err := r.commits.Try(func(v View, w *Writes) error {
+		cordoned := seen.Clone()
+		if cordoned.Schedulable = false; v.LiveNode(string(seen.UID)) == nil {
+			return noNode(id)
+		}
+		w.Node(cordoned, "planned")
+		placers := map[muster.AppID]*placer{}
+		for i := range v.InstancesOn(seen.UID) {
+			s := replicaIn(v, i)
+			if !i.Reserved || i.Status == muster.Unknown || s != nil && isEnding(s, i) {
+				continue
+			}
+			m := &muster.Move{Instance: i.ID, Name: i.Name, Action: muster.MoveStay, Reason: "it belongs to no app"}
+			if moves = append(moves, m); s == nil {
+				continue
+			}
+			a := v.App(s.Replica.AppID)
+			if placers[a.ID] == nil {
+				placers[a.ID] = r.newPlacer(v, a)
+			}
+			w.Then(func(v View, w *Writes) error { return placers[a.ID].planMove(v, w, s, m) })
+		}
+		return nil
+	})
+	if !state.ScopeOf(ctx).All() { // such a key sees neither apps nor all nodes
+		for _, m := range moves {
+			m.App, m.Node, m.Reason = "", "", ""
+		}
+	}
+	return moves, err
+}
+
+// planMove starts the replacement of a replica on a drained node, and records the outcome in out.
+func (p *placer) planMove(v View, w *Writes, s *muster.Service, out *muster.Move) error {
+	a, release := p.app, v.Release(p.app.ID, s.Replica.Release)
+	out.App = muster.AppPath(a.Project, a.Name)
+	switch {
+	case s.Replica.Number == 0:
+		out.Reason = "it runs the beforeDeploy of its app, and ends by itself"
+	case release.HasVolumes():
+		out.Reason = "its volume is on this node"
+	case release.Tied():
+		out.Reason = "it writes to a directory of this node"
+	case a.TargetRelease == 0:
+		out.Reason = "its app has no release that works"
+	default:
+		n, refusal := p.start(v, w, v.Release(a.ID, a.TargetRelease), s.Replica.Number)
+		if n == nil {
+			out.Reason = "no other node fits: " + refusal
+			return errors.New(refusal)
+		}
+		if out.Action, out.Node, out.Reason = muster.MoveReplica, n.ID, ""; a.Rollout.Surge == 0 {
+			out.Action = muster.MoveStopFirst
+		}
+	}
+	return nil
+}
+
+// replicaIn returns the service for which an app has launched an instance, or nil.
+func replicaIn(v View, i *muster.Instance) *muster.Service {
+	services := v.ServicesOf(i.ID)
+	if k := slices.IndexFunc(services, func(s *muster.Service) bool { return s.Replica != nil }); k >= 0 {
+		return services[k]
+	}
+	return nil
+}
+
+// RetireNode is RemoveNode that first drains the replicas of a HEALTHY node. The returned node is then not removed yet,
+// and UncordonNode cancels the removal. CONFLICT: a replica cannot move.
+func (r *Registry) RetireNode(ctx context.Context, id string) (*muster.Node, int64, error) {
+	moves, err := r.PlanDrain(ctx, id)
+	if err != nil {
+		return nil, 0, err
+	}
+	return r.changeNode(ctx, id, func(v View, w *Writes, n *muster.Node) (*muster.Node, error) {
+		var stuck []string
+		for _, m := range moves {
+			if m.App != "" && m.Action == muster.MoveStay {
+				stuck = append(stuck, m.Name+": "+m.Reason)
+			}
+		}
+		replicas := func(i *muster.Instance) bool { return i.Reserved && replicaIn(v, i) != nil }
+		name := muster.PrincipalOf(ctx).Name
+		switch {
+		case n.Status != muster.Healthy || count(state.Where(v.InstancesOn(n.UID), replicas)) == 0:
+			return r.takeOut(v, w, n, muster.Removed, "removed by "+name), nil
+		case len(stuck) > 0:
+			return nil, muster.Errorf(muster.Conflict, "not all replicas of %s can move (%s): see muster node drain "+
+				"%[1]s --plan, or remove the node at once with --force", n.ID, strings.Join(stuck[:min(len(stuck), 3)], "; "))
+		}
+		after := n.Clone()
+		after.Schedulable, after.Drain = false, &muster.Drain{Since: state.Stamp(r.opts.Now()), Removes: true}
+		w.Node(after, name+" removes it when its replicas have moved")
+		return after, nil
+	})
+}

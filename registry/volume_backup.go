@@ -1,0 +1,193 @@
+package registry
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// BackUpVolume starts a backup of a volume. For a volume of an app, it backs up all volumes of the replica, with the
+// app's settings. CONFLICT: backups are not set up, or the volume's node is not HEALTHY or lacks restic.
+func (r *Registry) BackUpVolume(ctx context.Context, name string) (*muster.VolumeJob, int64, error) {
+	return r.orderJob(ctx, muster.CheckName("name", name), func(v View, w *Writes) (*muster.VolumeJob, error) {
+		if len(holders(v, name)) == 0 && whereLost(v, name) == "" {
+			return nil, noVolume(name)
+		}
+		return r.backUp(v, w, setOf(v, name))
+	})
+}
+
+func noVolume(name string) error {
+	return muster.Errorf(muster.NotFound, "there is no volume %q: see the list of volumes", name)
+}
+
+// backUp enqueues the backup of the volumes of a set. It leaves out those that were never created.
+func (r *Registry) backUp(v View, w *Writes, set volumeSet) (*muster.VolumeJob, error) {
+	if err := r.checkTarget(); err != nil {
+		return nil, err
+	}
+	var j *muster.VolumeJob
+	for _, name := range set.backedUp {
+		nodes := holders(v, name)
+		switch where := whereLost(v, name); {
+		case restoreOf(v, name) != nil:
+			return nil, muster.Errorf(muster.Conflict, "the volume %s is being restored", name)
+		case where != "":
+			return nil, muster.Errorf(muster.Conflict, "the volume %s %s", name, where)
+		case len(nodes) == 0:
+			continue
+		case len(nodes) > 1 || j != nil && j.NodeUID != nodes[0].UID:
+			return nil, muster.Errorf(muster.Conflict, "the volume %s is on more than one node, or not with the other "+
+				"volumes of its app: see muster volume list, and remove the wrong copy", name)
+		case lacksRestic(nodes[0]) != "":
+			return nil, muster.Errorf(muster.Conflict, "node %s: %s", nodes[0].ID, lacksRestic(nodes[0]))
+		case j == nil:
+			j = r.newJob(v, muster.BackupJob, nodes[0], 0)
+		}
+		j.Volumes = append(j.Volumes, muster.JobVolume{Name: name})
+	}
+	if j == nil {
+		return nil, noVolume(set.backedUp[0])
+	}
+	if set.app != nil {
+		j.AppID, j.Replica = set.app.ID, set.number
+	}
+	for _, o := range j.Volumes {
+		changeRecord(v, w, o.Name, "a backup has begun", func(o *muster.VolumeRecord) { o.AttemptedAt = &j.CreatedAt })
+	}
+	return r.enqueue(v, w, j), nil
+}
+
+// lacksRestic returns why a node cannot use the repositories, or "".
+func lacksRestic(n *muster.Node) string {
+	if reason := lacking(n, []string{muster.FeatureVolumeTasks}); reason != "" {
+		return reason
+	}
+	if !slices.Contains(n.Features, muster.FeatureRestic) {
+		return "restic is not installed there; on Debian, run apt install restic"
+	}
+	return ""
+}
+
+// hookService returns a running replica that mounts the volumes of a backup, or "". It prefers the lowest number.
+func hookService(v View, j *muster.VolumeJob) muster.ServiceID {
+	var found *muster.Service
+	for s := range v.ReplicasOf(j.AppID) {
+		i := v.AnyInstance(s.InstanceID)
+		runs := !isEnding(s, i) && s.Status == muster.ServiceRunning && s.Replica.Number > 0
+		all := runs && !slices.ContainsFunc(j.Volumes, func(o muster.JobVolume) bool { return !mounts(i, o.Name) })
+		if all && i.NodeUID == j.NodeUID && (found == nil || s.Replica.Number < found.Replica.Number) {
+			found = s
+		}
+	}
+	if found == nil {
+		return ""
+	}
+	return found.ID
+}
+
+// noteResult records the backups that a task has found, in the records and in the job, which must be a copy.
+func noteResult(v View, w *Writes, j *muster.VolumeJob, result *muster.VolumeTaskResult) {
+	j.Paused += time.Duration(result.PausedMs) * time.Millisecond
+	for k := range j.Volumes {
+		o := &j.Volumes[k]
+		at := slices.IndexFunc(result.Volumes, func(found muster.VolumeResult) bool { return found.Name == o.Name })
+		if at < 0 {
+			continue
+		}
+		found := result.Volumes[at]
+		changeRecord(v, w, o.Name, "its backups were listed", func(record *muster.VolumeRecord) {
+			sizes := map[string]int64{}
+			for _, b := range record.Backups {
+				sizes[b.ID] = b.Size
+			}
+			record.Backups = nil
+			for _, b := range found.Backups {
+				b.At, b.Size = state.Stamp(b.At), max(b.Size, sizes[b.ID])
+				if record.Backups = append(record.Backups, b); b.ID == found.Backup {
+					o.Backup, o.DataAt = b.ID, &b.At
+				}
+			}
+		})
+	}
+}
+
+// noteBackup records how a backup has ended.
+func noteBackup(v View, w *Writes, j *muster.VolumeJob) {
+	for _, o := range j.Volumes {
+		changeRecord(v, w, o.Name, "a backup has "+string(j.Status),
+			func(o *muster.VolumeRecord) { o.Failure = j.StatusReason })
+	}
+}
+
+// ScheduleVolumeBackups sets the interval between the backups of a volume; 0: none. CONFLICT: it belongs to an app.
+func (r *Registry) ScheduleVolumeBackups(
+	ctx context.Context, name string, every time.Duration,
+) (*muster.VolumeRecord, int64, error) {
+	invalid := muster.CheckName("name", name)
+	if invalid == nil {
+		invalid = muster.CheckBackupInterval("every", every)
+	}
+	_, revision, err := r.orderJob(ctx, invalid, func(v View, w *Writes) (*muster.VolumeJob, error) {
+		if a := setOf(v, name).app; a != nil {
+			return nil, muster.Errorf(muster.Conflict, "the volume %s belongs to an app: run muster deploy %s "+
+				"--backup-every %s", name, pathOf(a), every)
+		}
+		if len(holders(v, name)) == 0 && (every > 0 || v.VolumeRecord(name) == nil) {
+			return nil, noVolume(name)
+		}
+		if err := r.checkTarget(); err != nil && every > 0 {
+			return nil, err
+		}
+		changeRecord(v, w, name, "its schedule was changed", func(o *muster.VolumeRecord) { o.Every, o.App = every, "" })
+		return nil, nil
+	})
+	return r.View().VolumeRecord(name), revision, err
+}
+
+// ScanVolumeBackups reads the list of a volume's backups from its repository, which may have backups that this server
+// does not know.
+func (r *Registry) ScanVolumeBackups(ctx context.Context, name string) (*muster.VolumeJob, int64, error) {
+	return r.orderJob(ctx, muster.CheckName("name", name), func(v View, w *Writes) (*muster.VolumeJob, error) {
+		if err := r.checkTarget(); err != nil {
+			return nil, err
+		}
+		n, err := resticNode(v, nil, func(*muster.Node) bool { return true })
+		if err != nil {
+			return nil, err
+		}
+		j := r.newJob(v, muster.ScanJob, n, 0)
+		j.Volumes = []muster.JobVolume{{Name: name}}
+		return r.enqueue(v, w, j), nil
+	})
+}
+
+// resticNode returns the node with an id, or else a HEALTHY node that can use the repositories: a preferred one if
+// possible, and an empty one rather than a full or cordoned one.
+func resticNode(v View, id *string, preferred func(*muster.Node) bool) (*muster.Node, error) {
+	if id != nil {
+		switch n := v.LiveNode(*id); {
+		case n == nil:
+			return nil, noNode(*id)
+		case n.Status != muster.Healthy:
+			return nil, muster.Errorf(muster.Conflict, "node %s is %s: choose another one", n.ID, n.Status)
+		case lacksRestic(n) != "":
+			return nil, muster.Errorf(muster.Conflict, "node %s: %s", n.ID, lacksRestic(n))
+		default:
+			return n, nil
+		}
+	}
+	var nodes []*muster.Node
+	for n := range v.EmptiestNodes() {
+		nodes = append(nodes, n)
+	}
+	nodes = slices.DeleteFunc(slices.AppendSeq(nodes, v.LiveNodes()),
+		func(n *muster.Node) bool { return n.Status != muster.Healthy || lacksRestic(n) != "" })
+	if len(nodes) == 0 {
+		return nil, muster.Errorf(muster.NoCapacity, "no HEALTHY node has restic: on Debian, run apt install restic")
+	}
+	return nodes[max(slices.IndexFunc(nodes, preferred), 0)], nil
+}

@@ -1,0 +1,242 @@
+package registry
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+const recordEdge = "record:"
+
+// VolumeRecord returns the record of a volume, or nil. A key that is limited to some nodes sees none.
+func (s Seen) VolumeRecord(name string) *muster.VolumeRecord {
+	if v := s.view(); v.Scope.All() {
+		return v.VolumeRecord(name)
+	}
+	return nil
+}
+
+// VolumeRecords returns a page of the records in order of their name.
+func (s Seen) VolumeRecords(page muster.PageInput) (*muster.VolumeRecordConnection, error) {
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after, err := parseNamedEdge(page.After, recordEdge, func(string) bool { return false })
+	if err != nil {
+		return nil, err
+	}
+	v := s.view()
+	all := state.Where(v.VolumeRecords(), func(*muster.VolumeRecord) bool { return v.Scope.All() })
+	key := func(o *muster.VolumeRecord) string { return recordEdge + o.Name }
+	past := state.Where(all, func(o *muster.VolumeRecord) bool { return o.Name > after })
+	records, info := take(past, limit, after, key)
+	c := &muster.VolumeRecordConnection{PageInfo: info, Count: func() int { return count(all) }}
+	c.Edges = []*muster.VolumeRecordEdge{}
+	for _, o := range records {
+		c.Edges = append(c.Edges, &muster.VolumeRecordEdge{Cursor: edge(key(o)), Node: o})
+	}
+	return c, nil
+}
+
+// VolumeRecordsOf returns the records of an app's volumes.
+func (r *Registry) VolumeRecordsOf(a *muster.App) []*muster.VolumeRecord {
+	v, records := r.View(), []*muster.VolumeRecord{}
+	for _, set := range volumeSets(v, a) {
+		for _, name := range set.backedUp {
+			if o := v.VolumeRecord(name); o != nil {
+				records = append(records, o)
+			}
+		}
+	}
+	return records
+}
+
+// changeRecord writes the record of a volume if change makes it differ. It deletes a record that has nothing to say.
+func changeRecord(v View, w *Writes, name, reason string, change func(*muster.VolumeRecord)) {
+	blank := &muster.VolumeRecord{Name: name}
+	before := cmp.Or(v.VolumeRecord(name), blank)
+	next := before.Clone()
+	change(next)
+	switch {
+	case reflect.DeepEqual(before, next):
+	case next.Home != "" || next.App != "" || next.Every > 0 || len(next.Backups)+len(next.Kept) > 0:
+		w.VolumeRecord(next, reason)
+	case before != blank:
+		w.ForgetVolumeRecord(before, reason)
+	}
+}
+
+// forgetVolume records that an operator has removed a volume. Its backups stay.
+func forgetVolume(v View, w *Writes, n *muster.Node, name string) {
+	for o := range v.VolumeRecords() {
+		changeRecord(v, w, o.Name, "the volume "+name+" was removed", func(o *muster.VolumeRecord) {
+			if o.Name == name && (o.Home == "" || o.Home == n.UID) {
+				o.Home, o.Every, o.Failure, o.App = "", 0, "", ""
+			}
+			if k := slices.Index(o.Kept, muster.KeptVolume{Name: name, Node: n.ID}); k >= 0 {
+				o.Kept = slices.Delete(slices.Clone(o.Kept), k, k+1)
+			}
+		})
+	}
+}
+
+// volumeSet has the volumes of a replica, which are backed up, verified and recovered together.
+type volumeSet struct {
+	app     *muster.App // nil: a single volume without an app
+	release *muster.Release
+	number  int
+	mounted []string
+	// backedUp is mounted without the volumes that the first replica mounts too.
+	backedUp []string
+}
+
+// volumeSets returns the sets of an app. It has one for each replica only if these have separate volumes.
+func volumeSets(v View, a *muster.App) (sets []volumeSet) {
+	release := v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
+	if release == nil || !release.HasVolumes() {
+		return nil
+	}
+	shared := volumeNames(release.Spec.Volumes)
+	for number := 1; number == 1 || number <= a.Replicas && len(release.OwnVolumes()) > 0; number++ {
+		own := volumeNames(ownVolumes(a, release, number))
+		set := volumeSet{app: a, release: release, number: number, mounted: slices.Concat(shared, own), backedUp: own}
+		if number == 1 {
+			set.backedUp = set.mounted
+		}
+		sets = append(sets, set)
+	}
+	return sets
+}
+
+func volumeNames(mounts []muster.VolumeMount) (names []string) {
+	for _, m := range mounts {
+		if m.Name != "" {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// setOf returns the set in which a volume is backed up. Of several apps, it prefers the one that its record names.
+func setOf(v View, name string) volumeSet {
+	found := volumeSet{mounted: []string{name}, backedUp: []string{name}}
+	for a := range v.Apps() {
+		for _, set := range volumeSets(v, a) {
+			o := v.VolumeRecord(name)
+			if slices.Contains(set.backedUp, name) && (found.app == nil || o != nil && o.App == pathOf(a)) {
+				found = set
+			}
+		}
+	}
+	return found
+}
+
+func pathOf(a *muster.App) string { return muster.AppPath(a.Project, a.Name) }
+
+// policy returns how the set is backed up.
+func (s volumeSet) policy(v View) *muster.BackupPolicy {
+	if s.app != nil {
+		return s.app.Backup.Policy()
+	}
+	p := muster.BackupSettings{}.Policy()
+	if o := v.VolumeRecord(s.mounted[0]); o != nil {
+		p.Every = o.Every
+	}
+	return p
+}
+
+// holders returns the nodes that have a volume, without copies that are about to be renamed.
+func holders(v View, name string) []*muster.Node {
+	v.Scope = state.Scope{}
+	return slices.Collect(state.Where(storing(v), func(n *muster.Node) bool { return holds(v, n, name) }))
+}
+
+func holds(v View, n *muster.Node, name string) bool {
+	return n != nil && n.HasVolume(name) && !isSetAside(v, n.UID, name)
+}
+
+// ofVolume begins the reasons of awaitedVolume.
+const ofVolume = "its volume "
+
+// awaitedVolume returns why a new replica cannot have one of its volumes on any node, or "".
+func awaitedVolume(v View, a *muster.App, i *muster.Instance) string {
+	for _, name := range volumeNames(i.Volumes) {
+		if j := restoreOf(v, name); j != nil {
+			return fmt.Sprintf("%s%s is being restored on %s (%s)", ofVolume, name, j.Node, j.ID)
+		}
+		if where := whereLost(v, name); where != "" {
+			return fmt.Sprintf("%s%s %s. To continue from a backup, run muster app recover %s",
+				ofVolume, name, where, pathOf(a))
+		}
+	}
+	return ""
+}
+
+// whereLost says what has happened to a volume that exists or has existed, and is on no HEALTHY node; otherwise "".
+func whereLost(v View, name string) string {
+	nodes := holders(v, name)
+	if slices.ContainsFunc(nodes, func(n *muster.Node) bool { return n.Status == muster.Healthy }) {
+		return ""
+	}
+	if len(nodes) > 0 {
+		return fmt.Sprintf("is on node %s, which is %s", nodes[0].ID, nodes[0].Status)
+	}
+	o := v.VolumeRecord(name)
+	if o == nil || o.Home == "" {
+		return ""
+	}
+	switch n := v.NodeByUID(o.Home); {
+	case n == nil:
+		return "was on a node that is gone"
+	case n.Live():
+		return "has disappeared from node " + string(n.ID)
+	default:
+		return "was on node " + string(n.ID) + ", which has left the cluster"
+	}
+}
+
+// lateAfter is how much longer than two intervals the newest backup may be old, because backups take time.
+const lateAfter = 10 * time.Minute
+
+// volumeConditions returns the conditions about the scheduled backups of volumes.
+func volumeConditions(v View, now time.Time) (out []*muster.Condition) {
+	reasons, since := map[muster.ConditionName][]string{}, map[muster.ConditionName]time.Time{}
+	add := func(name muster.ConditionName, o *muster.VolumeRecord, at time.Time, reason string) {
+		if reasons[name] = append(reasons[name], o.Name+": "+reason); len(reasons[name]) == 1 || at.Before(since[name]) {
+			since[name] = at
+		}
+	}
+	for o := range state.Where(v.VolumeRecords(), func(o *muster.VolumeRecord) bool { return o.Every > 0 }) {
+		if o.Failure != "" {
+			add(muster.VolumeBackupLate, o, *cmp.Or(o.AttemptedAt, &now), o.Failure)
+		} else if len(o.Backups) > 0 && now.Sub(o.Backups[0].At) > 2*o.Every+lateAfter {
+			at := o.Backups[0].At
+			add(muster.VolumeBackupLate, o, at.Add(o.Every), "its newest backup is from "+at.Format(time.RFC3339))
+		}
+		if test := o.Verification; test != nil && !test.Restorable {
+			add(muster.VolumeBackupUnverified, o, test.At, test.Reason)
+		}
+	}
+	for _, name := range []muster.ConditionName{muster.VolumeBackupLate, muster.VolumeBackupUnverified} {
+		const named = 3
+		if texts := reasons[name]; len(texts) > 0 {
+			if more := len(texts) - named; more > 0 {
+				texts = append(texts[:named], fmt.Sprintf("%d more", more))
+			}
+			if !v.Scope.All() {
+				texts = []string{"the backups of some volumes need attention"}
+			}
+			out = append(out, &muster.Condition{
+				Name: name, Status: muster.Holds, Since: state.Stamp(since[name]), Reason: strings.Join(texts, "; "),
+			})
+		}
+	}
+	return out
+}

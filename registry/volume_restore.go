@@ -1,0 +1,210 @@
+package registry
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// RestoreVolume restores a backup as a volume. Volumes that have its name are renamed and kept, on every node. No
+// instance can be launched with the volume meanwhile. CONFLICT: an instance uses it.
+func (r *Registry) RestoreVolume(ctx context.Context, in muster.RestoreVolumeInput) (*muster.VolumeJob, int64, error) {
+	return r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (*muster.VolumeJob, error) {
+		name := cmp.Or(in.As, in.Name)
+		if err := cmp.Or(r.checkTarget(), checkUnused(v, name)); err != nil {
+			return nil, err
+		}
+		n, err := resticNode(v, in.NodeID, func(n *muster.Node) bool { return holds(v, n, name) })
+		if err != nil {
+			return nil, err
+		}
+		j := r.newJob(v, muster.RestoreJob, n, 0)
+		j.Volumes = []muster.JobVolume{{Name: in.Name, Backup: in.Backup, As: name}}
+		return j, r.restore(v, w, j)
+	})
+}
+
+// checkUnused refuses a volume that instances use, except those that are being removed from silent nodes.
+func checkUnused(v View, name string) error {
+	for n := range storing(v) {
+		for i := range volumeUsers(v, n.UID, name) {
+			s := replicaIn(v, i)
+			switch ending := i.Desired == muster.WantTerminated || endsWith(v, i.ID); {
+			case ending && n.Status != muster.Healthy, isSetAside(v, n.UID, name):
+			case s != nil && !ending:
+				return muster.Errorf(muster.Conflict, "the volume %s is used by %s: run muster app stop %s --wait "+
+					"first, or restore under another name with --as", name, s.Name, pathOf(v.App(s.Replica.AppID)))
+			default:
+				return muster.Errorf(muster.Conflict, "the volume %s is used by instance %s: wait until that is "+
+					"TERMINATED, or restore under another name with --as", name, i.ID)
+			}
+		}
+	}
+	return nil
+}
+
+// restore enqueues new restores. They supersede those that have not finished on nodes that are lost now.
+func (r *Registry) restore(v View, w *Writes, jobs ...*muster.VolumeJob) error {
+	for _, j := range jobs {
+		if err := r.prepareRestore(v, j); err != nil {
+			return err
+		}
+		r.enqueue(v, w, j)
+	}
+	for _, j := range jobs { // afterwards, because this takes further ids
+		for _, o := range j.Volumes {
+			if other := restoreOf(v, o.As); other != nil {
+				w.Then(func(v View, w *Writes) error { return r.supersede(v, w, other.ID, j.ID) })
+			}
+		}
+	}
+	return nil
+}
+
+// prepareRestore names the temporary and the kept volumes of a new restore, unless it conflicts with another job.
+func (r *Registry) prepareRestore(v View, j *muster.VolumeJob) error {
+	if len(j.Volumes) > muster.MaxJobVolumes {
+		return muster.Errorf(muster.Limit, "%d volumes are more than the %d that one job restores: restore them one "+
+			"by one with muster volume restore", len(j.Volumes), muster.MaxJobVolumes)
+	}
+	for k := range j.Volumes {
+		o := &j.Volumes[k]
+		o.Temporary, o.KeptAs = temporaryName(v, j, k), r.keptName(o.As, j.ID)
+		if isSetAside(v, j.NodeUID, o.As) {
+			return muster.Errorf(muster.Conflict, "node %s has yet to rename its old volume %s: see muster volume "+
+				"jobs, or choose another node", j.Node, o.As)
+		}
+		other := restoreOf(v, o.As)
+		if other == nil {
+			continue
+		}
+		if n := v.NodeByUID(other.NodeUID); n != nil && n.Status == muster.Healthy {
+			return muster.Errorf(muster.Conflict, "the volume %s is being restored by %s: wait for that, or cancel it",
+				o.As, other.ID)
+		}
+	}
+	return nil
+}
+
+// supersede fails a restore on a lost node, which may have given the volumes their names already.
+func (r *Registry) supersede(v View, w *Writes, id, by string) error {
+	if j := v.VolumeJob(id); !j.Ended() {
+		r.endJob(v, w, j.Clone(), "its node is lost, and "+by+" supersedes it")
+		for _, o := range j.Volumes {
+			r.setAside(w, j.NodeUID, o.As, r.keptName(o.As, by))
+		}
+	}
+	return nil
+}
+
+// temporaryPrefix begins the names of the volumes into which jobs download. tendVolumes removes them afterwards.
+func temporaryPrefix(v View) string { return "muster-" + state.ShortID(v.Meta().ClusterUID) + "-job-" }
+
+func temporaryName(v View, j *muster.VolumeJob, k int) string {
+	return fmt.Sprintf("%s%d-%d", temporaryPrefix(v), state.SequenceNumber(j.ID), k+1)
+}
+
+// keptName returns the name for a volume that a restore replaces, such as db.kept-20260102-7.
+func (r *Registry) keptName(name, job string) string {
+	suffix := ".kept-" + r.opts.Now().UTC().Format("20060102") + strings.TrimPrefix(job, "job")
+	return name[:min(len(name), muster.MaxNameBytes-len(suffix))] + suffix
+}
+
+// install gives the downloaded volumes of a job, which must be a copy, their names. From now on they are the only ones
+// with these names.
+func (r *Registry) install(v View, w *Writes, j *muster.VolumeJob) {
+	j.Task, j.StatusReason = muster.RenameTask, "putting the volume in place"
+	w.VolumeJob(j, j.StatusReason)
+	for _, o := range j.Volumes {
+		r.replaceCopies(v, w, o, j.NodeUID)
+	}
+}
+
+// replaceCopies makes a node the home of a volume; empty: it has none. The copies on other nodes are set aside.
+func (r *Registry) replaceCopies(v View, w *Writes, o muster.JobVolume, home muster.NodeUID) {
+	var kept []muster.KeptVolume
+	for n := range v.Nodes() { // also removed ones, which can return after they are forgotten
+		if holds(v, n, o.As) {
+			if kept = append(kept, muster.KeptVolume{Name: o.KeptAs, Node: n.ID}); n.UID != home {
+				r.setAside(w, n.UID, o.As, o.KeptAs)
+			}
+		}
+	}
+	w.Then(func(v View, w *Writes) error {
+		changeRecord(v, w, o.As, "the volume was replaced", func(record *muster.VolumeRecord) {
+			record.Home, record.Kept, record.Failure = home, slices.Concat(record.Kept, kept), ""
+		})
+		return nil
+	})
+}
+
+// setAside orders a node to rename a volume, however long it stays away.
+func (r *Registry) setAside(w *Writes, uid muster.NodeUID, name, keptAs string) {
+	w.Then(func(v View, w *Writes) error {
+		if n := v.NodeByUID(uid); n != nil && !isSetAside(v, uid, name) {
+			j := r.newJob(v, muster.SetAsideJob, n, 0)
+			j.Volumes = []muster.JobVolume{{Name: name, As: name, KeptAs: keptAs}}
+			r.startJob(v, w, j)
+		}
+		return nil
+	})
+}
+
+// isSetAside reports whether a node has yet to rename its volume, which counts as gone.
+func isSetAside(v View, uid muster.NodeUID, name string) bool {
+	for j := range v.OpenVolumeJobs() {
+		if j.Kind == muster.SetAsideJob && j.NodeUID == uid && hasVolume(j, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// renaming returns the reason against a node that has yet to rename one of these volumes, or "".
+func renaming(v View, n *muster.Node, volumes []string) string {
+	for _, name := range volumes {
+		if isSetAside(v, n.UID, name) {
+			return fmt.Sprintf("it has yet to rename its old volume %q", name)
+		}
+	}
+	return ""
+}
+
+// jobUsing returns a job that reads, writes or renames a volume on a node, or nil.
+func jobUsing(v View, uid muster.NodeUID, name string) *muster.VolumeJob {
+	for j := range v.OpenVolumeJobs() {
+		uses := func(o muster.JobVolume) bool {
+			return o.As == name || o.Temporary == name || o.Name == name && j.Kind == muster.BackupJob
+		}
+		if j.NodeUID == uid && slices.ContainsFunc(j.Volumes, uses) {
+			return j
+		}
+	}
+	return nil
+}
+
+// restoreOf returns the job that restores a volume under this name, or nil.
+func restoreOf(v View, name string) *muster.VolumeJob {
+	for j := range v.OpenVolumeJobs() {
+		as := func(o muster.JobVolume) bool { return o.As == name }
+		if j.Kind == muster.RestoreJob && slices.ContainsFunc(j.Volumes, as) {
+			return j
+		}
+	}
+	return nil
+}
+
+// isRecovering reports whether volumes of an app are being restored for it.
+func isRecovering(v View, a *muster.App) bool {
+	for j := range v.OpenVolumeJobs() {
+		if j.Kind == muster.RestoreJob && j.AppID == a.ID {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,206 @@
+package registry
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/scheduler"
+)
+
+// VerifyVolumeBackup restores the newest backup of a volume into a temporary one. For a volume of an app, an isolated
+// replica must then pass its checks with the data. NO_CAPACITY: no node has room for it.
+func (r *Registry) VerifyVolumeBackup(ctx context.Context, name string) (*muster.VolumeJob, int64, error) {
+	return r.orderJob(ctx, muster.CheckName("name", name), func(v View, w *Writes) (*muster.VolumeJob, error) {
+		return r.verify(v, w, setOf(v, name))
+	})
+}
+
+// verify enqueues the verification of a set, if possible on another node than that of its volumes.
+func (r *Registry) verify(v View, w *Writes, set volumeSet) (*muster.VolumeJob, error) {
+	if err := r.checkTarget(); err != nil {
+		return nil, err
+	}
+	elsewhere := func(n *muster.Node) bool { return !n.HasVolume(set.mounted[0]) }
+	n, err := resticNode(v, nil, elsewhere)
+	if err == nil && set.app != nil {
+		n, err = r.checkNode(v, set, elsewhere)
+	}
+	if err != nil {
+		return nil, err
+	}
+	j := r.newJob(v, muster.VerifyJob, n, 0)
+	if set.app != nil {
+		j.AppID, j.Replica = set.app.ID, set.number
+	}
+	for k, name := range set.mounted {
+		j.Volumes = append(j.Volumes, muster.JobVolume{Name: name, Temporary: temporaryName(v, j, k)})
+	}
+	return r.enqueue(v, w, j), nil
+}
+
+// checkNode returns a node with room for the isolated replica of a set.
+func (r *Registry) checkNode(v View, set volumeSet, preferred func(*muster.Node) bool) (*muster.Node, error) {
+	s, i, err := r.isolatedReplica(v, set, &muster.VolumeJob{})
+	if err != nil {
+		return nil, err
+	}
+	ask := need(v, i, s)
+	refuse := ask.Refuse
+	ask.Refuse = func(n *muster.Node) string { return cmp.Or(refuse(n), lacksRestic(n)) }
+	for c := range emptiest(v, ask.Pinned) {
+		if at := ask; preferred(c.Node) {
+			at.Pinned = c.Node.UID
+			if n := scheduler.Choose(at, emptiest(v, at.Pinned), r.opts.Scheduler); n != nil {
+				return n, nil
+			}
+		}
+	}
+	verdict := r.choose(v, ask)
+	if verdict.Node == nil {
+		return nil, muster.Errorf(muster.NoCapacity, "no node has room to test the backup: %s",
+			refusalText(verdict, v.NodeByUID(ask.Pinned)))
+	}
+	return verdict.Node, nil
+}
+
+// isolatedReplica returns a copy of a replica that has the temporary volumes of a job, and can affect nothing else: it
+// has no network, no entries and no writable host directory.
+func (r *Registry) isolatedReplica(v View, set volumeSet, j *muster.VolumeJob) (*muster.Service, *muster.Instance, error) {
+	s, i, err := r.newReplica(v, set.release, set.number)
+	if err != nil {
+		return nil, nil, err
+	}
+	s.Name, i.Name = set.app.Name+"-verify", set.app.Name+"-verify"
+	s.Replica, s.Publish, s.RequireReachable, s.DrainFor = nil, nil, false, 0
+	s.RegisterWhenStable, s.Restart = []muster.RegistrationSpec{}, muster.RestartPolicy{When: muster.RestartNever}
+	s.Restart = s.Restart.WithDefaults()
+	s.Checks = slices.DeleteFunc(s.Checks, func(c muster.Check) bool { return c.Kind == muster.TTLCheck })
+	i.Isolated, i.Lease, i.Labels = true, 0, muster.Map{}
+	var mounts []muster.VolumeMount
+	for _, m := range i.Volumes {
+		k := slices.IndexFunc(j.Volumes, func(o muster.JobVolume) bool { return o.Name == m.Name })
+		if m.Name == "" {
+			m.ReadOnly = true
+		} else if k >= 0 {
+			m.Name = j.Volumes[k].Temporary
+		} else {
+			continue
+		}
+		mounts = append(mounts, m)
+	}
+	i.Volumes = mounts
+	return s, i, nil
+}
+
+// startChecks launches the isolated replica of a job, which must be a copy, after its backups were downloaded.
+func (r *Registry) startChecks(v View, w *Writes, j *muster.VolumeJob) {
+	var sets []volumeSet
+	if a := v.App(j.AppID); a != nil {
+		sets = volumeSets(v, a)
+	}
+	if len(sets) < max(j.Replica, 1) {
+		r.endJob(v, w, j, "")
+		return
+	}
+	s, i, err := r.isolatedReplica(v, sets[j.Replica-1], j)
+	if err == nil {
+		i.PinnedNode = j.NodeUID
+		if verdict := r.place(v, i, s); verdict.Node == nil {
+			err = fmt.Errorf("%s", refusalText(verdict, v.NodeByUID(j.NodeUID)))
+		}
+	}
+	if err == nil {
+		err = r.attach(v, s, i)
+	}
+	if err != nil {
+		r.endJob(v, w, j, "the backup was restored, but the app could not be started with it: "+err.Error())
+		return
+	}
+	w.Assign(i, "launched to verify a backup")
+	w.AssignService(s, "deployed to verify a backup")
+	j.Task, j.Service, j.StatusReason = "", s.ID, "running the checks of the app in "+string(i.ID)
+	w.VolumeJob(j, j.StatusReason)
+}
+
+// missedBackup returns why a verification fails that has not found the newest backup, or "". restic leaves out a
+// snapshot that it cannot read, and an older one must not pass in its place.
+func missedBackup(v View, j *muster.VolumeJob, result *muster.VolumeTaskResult) string {
+	for _, found := range result.Volumes {
+		o := v.VolumeRecord(found.Name)
+		if j.Kind != muster.VerifyJob || o == nil || len(o.Backups) == 0 {
+			continue
+		}
+		newest := o.Backups[0]
+		if !slices.ContainsFunc(found.Backups, func(b muster.VolumeBackup) bool { return !b.At.Before(newest.At) }) {
+			return fmt.Sprintf("backup %s of %s is missing or damaged", newest.ID, found.Name)
+		}
+	}
+	return ""
+}
+
+// longestSteady limits how long the isolated replica has to stay healthy.
+const longestSteady = 5 * time.Second
+
+// judgeChecks returns whether the isolated replica of a job has passed or failed its checks, and why it has failed.
+func (r *Registry) judgeChecks(v View, j *muster.VolumeJob) (decided bool, reason string) {
+	a, s := v.App(j.AppID), v.Service(j.Service)
+	if a == nil || s == nil || isEnding(s, v.AnyInstance(s.InstanceID)) {
+		return true, "its app or its instance was removed"
+	}
+	replica := s.Clone()
+	replica.Replica = &muster.Replica{Number: 1}
+	var steady, late bool
+	r.stopwatches.read(muster.AppID(j.ID), func(l *laps) {
+		steady = unhealthy(v, s) == "" && l.elapsed(string(s.ID), healthySince(s), min(s.StableFor, longestSteady))
+		late = l.elapsed(j.ID, j.CreatedAt, a.Rollout.Deadline)
+	})
+	reason = failure(replica, v.AnyInstance(s.InstanceID))
+	switch {
+	case reason == "" && steady:
+		return true, ""
+	case reason == "" && late:
+		reason = fmt.Sprintf("it was not healthy within %s: %s", a.Rollout.Deadline, notReady(v, replica))
+	case reason == "":
+		return false, ""
+	}
+	return true, "the app does not run with the restored data: " + reason
+}
+
+// withOutput appends the end of what the isolated replica of a job has printed to a reason.
+func (r *Registry) withOutput(ctx context.Context, j *muster.VolumeJob, reason string) string {
+	s := r.View().Service(j.Service)
+	if s == nil {
+		return reason
+	}
+	const most = 400
+	lines := strings.FieldsFunc(muster.Storable(r.lastWordsOf(ctx, s), most), func(c rune) bool { return c == '\n' })
+	if len(lines) == 0 {
+		return reason
+	}
+	return reason + "; it printed: " + strings.Join(lines[max(len(lines)-3, 0):], " | ")
+}
+
+// noteVerification records how a verification has ended, and removes its replica.
+func (r *Registry) noteVerification(v View, w *Writes, j *muster.VolumeJob) {
+	r.stopwatches.read(muster.AppID(j.ID), func(*laps) {})
+	if s := v.Service(j.Service); s != nil {
+		r.removeService(v, w, s, "the verification has ended")
+	}
+	for _, o := range j.Volumes {
+		test := &muster.Verification{
+			Restorable: j.Status == muster.JobSucceeded, Backup: o.Backup, DataAt: o.DataAt, At: *j.EndedAt,
+			Took: max(j.EndedAt.Sub(*cmp.Or(j.StartedAt, j.EndedAt)), 0), Reason: j.StatusReason,
+		}
+		test.Checked = test.Restorable && j.Service != ""
+		changeRecord(v, w, o.Name, "a verification has "+string(j.Status), func(record *muster.VolumeRecord) {
+			if record.Verification = test; test.Restorable {
+				record.Verified = o.Backup
+			}
+		})
+	}
+}

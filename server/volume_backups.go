@@ -1,0 +1,127 @@
+package server
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"path"
+	"regexp"
+	"syscall"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/backup"
+)
+
+// maxRepositoryFile is the size of the largest file that restic writes, in bytes.
+const maxRepositoryFile = 160 << 20
+
+// repositoryPath matches the paths of restic's REST protocol: the repository, its config, a kind of files, or a file.
+var repositoryPath = regexp.MustCompile(`^(?:|config|(data|index|keys|locks|snapshots)/([0-9a-f]{64})?)$`)
+
+func (s *Server) openRepositories() (err error) {
+	if to := s.options.VolumeBackupTo; to != "" {
+		if s.repositories, err = backup.OpenRepositories(to); err != nil {
+			return muster.InvalidField("volume-backup-to", "%v", err)
+		}
+	}
+	return nil
+}
+
+// volumeBackups serves the repository of a volume to the node that runs a job for it, in restic's REST protocol:
+// /volume-backups/JOB/VOLUME/PATH.
+func (s *Server) volumeBackups() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		control := http.NewResponseController(w)
+		_ = control.SetWriteDeadline(time.Time{}) // a deadline that has passed cannot always be extended
+		err := s.serveRepository(w, r, control)
+		_ = control.SetWriteDeadline(time.Now().Add(imageStall))
+		known, ok := errors.AsType[*muster.Error](err)
+		switch {
+		case ok && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)):
+			_, _ = io.Copy(io.Discard, r.Body) // otherwise the node may see only that the connection broke
+			writeErrorStatus(w, http.StatusInsufficientStorage, known)
+		case err != nil:
+			s.refuseTransfer(w, err)
+		}
+	})
+}
+
+func (s *Server) serveRepository(w http.ResponseWriter, r *http.Request, control *http.ResponseController) error {
+	ctx, volume, rest := r.Context(), r.PathValue("name"), r.PathValue("path")
+	write, err := s.registry.RepositoryAccess(ctx, r.PathValue("job"), volume)
+	parts := repositoryPath.FindStringSubmatch(rest)
+	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
+	switch {
+	case err != nil:
+		return err
+	case parts == nil || s.repositories == nil:
+		return muster.Errorf(muster.Invalid, "the path is not one of a repository of this server")
+	case !reads && !write:
+		return muster.Errorf(muster.Forbidden, "only a backup may change a repository")
+	}
+	name, checksum := path.Join(volume, rest), parts[2]
+	if parts[1] == "data" && checksum != "" {
+		name = path.Join(volume, "data", checksum[:2], checksum)
+	}
+	switch isFile := rest == "config" || checksum != ""; {
+	case rest == "" && r.Method == http.MethodPost:
+		return s.createRepository(ctx, volume)
+	case rest != "" && !isFile && reads:
+		return s.listRepository(ctx, w, name)
+	case isFile && reads:
+		content, err := s.repositories.Get(ctx, name)
+		if err != nil {
+			return err
+		}
+		defer content.Close()
+		w.Header().Set("Content-Type", "application/octet-stream")
+		to := &download{ResponseWriter: w, s: s, by: muster.PrincipalOf(ctx), control: control}
+		http.ServeContent(to, r, "", time.Time{}, content)
+		return nil
+	case isFile && r.Method == http.MethodDelete:
+		return s.repositories.Delete(ctx, name)
+	case isFile && r.Method == http.MethodPost && r.ContentLength >= 0 && r.ContentLength <= maxRepositoryFile:
+		body := &incoming{s: s, by: muster.PrincipalOf(ctx), from: r.Body, control: control, sum: sha256.New()}
+		defer body.watch()()
+		return s.repositories.Put(ctx, name, r.ContentLength, &namedByChecksum{body, checksum})
+	}
+	return muster.Errorf(muster.Invalid, "the request is not one of restic's REST protocol")
+}
+
+func (s *Server) createRepository(ctx context.Context, volume string) error {
+	for _, kind := range []string{"data", "index", "keys", "locks", "snapshots"} {
+		if err := s.repositories.MakeDir(ctx, path.Join(volume, kind)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Server) listRepository(ctx context.Context, w http.ResponseWriter, dir string) error {
+	found, err := s.repositories.Walk(ctx, dir)
+	if err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/vnd.x.restic.rest.v2")
+	_ = json.NewEncoder(w).Encode(append([]backup.Stored{}, found...)) // the node notices a short response
+	return nil
+}
+
+// namedByChecksum is the body of a file. It ends with an error unless it has the checksum; empty: any.
+type namedByChecksum struct {
+	*incoming
+	checksum string
+}
+
+func (n *namedByChecksum) Read(p []byte) (int, error) {
+	count, err := n.incoming.Read(p)
+	if errors.Is(err, io.EOF) && n.checksum != "" && hex.EncodeToString(n.sum.Sum(nil)) != n.checksum {
+		err = muster.Errorf(muster.Unavailable, "the file was damaged in transit")
+	}
+	return count, err
+}

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -135,7 +136,7 @@ func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, copies []*volume
 		}
 		defer func() {
 			if late := resume(); late != nil {
-				err = torn(errors.Join(err, late))
+				err = torn(cmp.Or(err, late))
 			}
 		}()
 	}

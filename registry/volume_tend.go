@@ -59,9 +59,7 @@ func (r *Registry) chore(ctx context.Context, m Mutation) {
 func (r *Registry) tendJob(ctx context.Context, seen *muster.VolumeJob) {
 	decided, failure := false, ""
 	if seen.Kind == muster.VerifyJob && seen.Service != "" && !seen.Ended() {
-		if decided, failure = r.judgeChecks(r.View(), seen); failure != "" {
-			failure = r.withOutput(ctx, seen, failure)
-		}
+		decided, failure = r.judgeChecks(ctx, r.View(), seen)
 	}
 	r.chore(ctx, func(v View, w *Writes) error {
 		j := v.VolumeJob(seen.ID)

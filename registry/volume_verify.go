@@ -147,7 +147,7 @@ func missedBackup(v View, j *muster.VolumeJob, result *muster.VolumeTaskResult) 
 const longestSteady = 5 * time.Second
 
 // judgeChecks returns whether the isolated replica of a job has passed or failed its checks, and why it has failed.
-func (r *Registry) judgeChecks(v View, j *muster.VolumeJob) (decided bool, reason string) {
+func (r *Registry) judgeChecks(ctx context.Context, v View, j *muster.VolumeJob) (decided bool, reason string) {
 	a, s := v.App(j.AppID), v.Service(j.Service)
 	if a == nil || s == nil || isEnding(s, v.AnyInstance(s.InstanceID)) {
 		return true, "its app or its instance was removed"
@@ -165,24 +165,14 @@ func (r *Registry) judgeChecks(v View, j *muster.VolumeJob) (decided bool, reaso
 		return true, ""
 	case reason == "" && late:
 		reason = fmt.Sprintf("it was not healthy within %s: %s", a.Rollout.Deadline, notReady(v, replica))
+		const most = 400
+		if printed := muster.Storable(r.lastWordsOf(ctx, s), most); printed != "" {
+			reason += "; it printed: " + strings.ReplaceAll(strings.TrimSpace(printed), "\n", " | ")
+		}
 	case reason == "":
 		return false, ""
 	}
-	return true, "the app does not run with the restored data: " + reason
-}
-
-// withOutput appends the end of what the isolated replica of a job has printed to a reason.
-func (r *Registry) withOutput(ctx context.Context, j *muster.VolumeJob, reason string) string {
-	s := r.View().Service(j.Service)
-	if s == nil {
-		return reason
-	}
-	const most = 400
-	lines := strings.FieldsFunc(muster.Storable(r.lastWordsOf(ctx, s), most), func(c rune) bool { return c == '\n' })
-	if len(lines) == 0 {
-		return reason
-	}
-	return reason + "; it printed: " + strings.Join(lines[max(len(lines)-3, 0):], " | ")
+	return true, "the app does not run with the restored data: " + hideValues(reason, s.Env)
 }
 
 // noteVerification records how a verification has ended, and removes its replica.

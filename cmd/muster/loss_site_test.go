@@ -107,8 +107,8 @@ func signalAll(pids []int, signal syscall.Signal) {
 	}
 }
 
-// freeze stops every process of a host, as a suspended machine does.
-func freeze(t *testing.T, host losable) (thaw func()) {
+// suspend stops every process of a host, as a suspended machine does.
+func suspend(t *testing.T, host losable) (thaw func()) {
 	var stopped []int
 	for more := true; more; {
 		fresh := slices.DeleteFunc(host.processes(), func(pid int) bool { return slices.Contains(stopped, pid) })
@@ -134,7 +134,7 @@ func (s *appSite) cut(host losable) (mend func()) {
 // powerOff ends everything on a host at once.
 func (s *appSite) powerOff(l *lightNode) (powerOn func()) {
 	mend := s.cut(l)
-	freeze(s.t, l)
+	suspend(s.t, l)
 	signalAll(l.processes(), syscall.SIGKILL)
 	_ = l.agent.Wait()
 	l.agent = nil
@@ -176,7 +176,7 @@ func (s *appSite) becomes(app muster.AppID, status muster.AppStatus, reason stri
 	})
 }
 
-// prints waits until a command prints a text, whatever its status is.
+// prints waits until a command prints a text, with any white space between its words and with any status.
 func (s *appSite) prints(text string, args ...string) (out string) {
 	s.t.Helper()
 	defer func() {
@@ -185,7 +185,7 @@ func (s *appSite) prints(text string, args ...string) (out string) {
 		}
 	}()
 	for deadline := time.Now().Add(90 * time.Second); ; time.Sleep(500 * time.Millisecond) {
-		if out, _ = s.cli(args...); strings.Contains(out, text) {
+		if out, _ = s.cli(args...); strings.Contains(strings.Join(strings.Fields(out), " "), text) {
 			return out
 		} else if time.Now().After(deadline) {
 			s.t.Fatalf("it does not come to %q", text)

@@ -33,23 +33,40 @@ func (s *appSite) loses(p *proxies, how string, lose func(*lightNode) (back func
 	s.t.Helper()
 	victim := s.replicas("prod/web")[0]
 	load, began := s.load(p.nginx.url, p.haproxy.url), time.Now()
-	back := lose(s.hostOf(victim.Node.ID).(*lightNode))
+	lost := s.hostOf(victim.Node.ID).(*lightNode)
+	back := lose(lost)
 	until(s.t, "a replacement is published", func() bool {
 		return slices.ContainsFunc(s.replicas("prod/web"), func(one *client.Service) bool {
 			return one.Name == victim.Name && one.ID != victim.ID && one.Replica.Serving && one.NotRegisteredBecause == ""
 		})
 	})
-	after := s.load(p.haproxy.url)
-	after.sees("1 " + victim.Name)
+	probe := s.load(p.haproxy.url)
+	probe.sees("1 " + victim.Name)
 	withinLimit(s.t, "from a "+how+" until its replica answers elsewhere", time.Since(began), 75*time.Second)
 	load.cancel()
-	after.sees("1 web-2", "1 web-3")
+	probe.cancel()
+	until(s.t, "HAProxy has three servers on hosts that answer", func() bool {
+		servers := p.haproxy.servers()
+		return len(servers) == 3 && !strings.Contains(strings.Join(servers, " "), addressOf(lost.k)+":")
+	})
+	until(s.t, "it has loaded them", func() bool {
+		answers := map[string]bool{}
+		for range 12 {
+			answer, err := p.ask(p.haproxy.url)
+			if p.get.CloseIdleConnections(); err != nil {
+				return false
+			}
+			answers[answer] = true
+		}
+		return len(answers) == 3
+	})
+	after := s.load(p.haproxy.url)
 
 	back()
 	began = time.Now()
 	until(s.t, "the old replica is gone", func() bool { return len(s.replicas("prod/web")) == 3 && !isAlive(*victim.PID) })
 	withinLimit(s.t, "from the return until 3 replicas are left", time.Since(began), 2*lossSettings().heartbeat)
-	if slices.Contains(s.runs(1, 3), victim.Node.ID) {
+	if slices.Contains(s.runs(victim.Replica.Release, 3), victim.Node.ID) {
 		s.t.Errorf("a replica is on %s again", victim.Node.ID)
 	}
 	after.end("after the replacement and while the host returns")
@@ -61,7 +78,6 @@ func TestLoss_ReplicasMove(t *testing.T) {
 	times := lossSettings()
 	s, p := balanced(t, times.flags()...)
 	s.loses(p, "kill", s.powerOff)
-	s.loses(p, "cut", func(l *lightNode) func() { return s.cut(l) })
 	s.mustCLI("app", "restart", "prod/web", "--wait")
 	if nodes := s.runs(2, 3); len(slices.Compact(nodes)) != 3 {
 		t.Fatalf("after a restart, the replicas run on %v", nodes)
@@ -85,6 +101,7 @@ func TestLoss_ReplicasMove(t *testing.T) {
 	if s.runs(2, 3); !slices.Equal(ids(), before) {
 		t.Errorf("after two hosts have returned at once, the replicas %v are %v", before, ids())
 	}
+	s.loses(p, "cut", func(l *lightNode) func() { return s.cut(l) })
 }
 
 // TestLoss_Drain drains the hosts in turn under load, and removes the last one.
@@ -195,7 +212,7 @@ func TestLoss_Exclusive(t *testing.T) {
 	}
 	frozen := func(host losable, connected bool) {
 		old := s.startOn(host)
-		thaw, mend := freeze(t, host), func() {}
+		thaw, mend := suspend(t, host), func() {}
 		if s.awaitSuccessor(old); !connected { // only its supervisor can end it then
 			mend = s.cut(host)
 		}

@@ -153,7 +153,7 @@ func TestOCI_PostgreSQLIsRecovered(t *testing.T) {
 
 	recovered := d.replicas("db")[1].ID
 	mend()
-	d.prints(found[2]+"  "+lost.id(), "volume", "list")
+	d.prints(found[2]+" "+lost.id(), "volume", "list")
 	if replicas := d.replicas("db"); isAlive(*old.PID) || len(replicas) != 1 || replicas[0].ID != recovered {
 		t.Errorf("after the return of the node, the replicas are %+v", replicas)
 	}

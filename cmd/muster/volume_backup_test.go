@@ -21,7 +21,7 @@ type backupSite struct {
 	target, key string
 }
 
-const counting = `cd /data; n=$(cat a 2>/dev/null || echo 0); test -e m || head -c 3000000 /dev/urandom >m
+const countInTwoFiles = `cd /data; n=$(cat a 2>/dev/null || echo 0); test -e m || head -c 3000000 /dev/urandom >m
 while :; do n=$((n+1)); echo $n >.a; mv .a a; echo $n >.z; mv .z z; usleep 5000; done`
 
 func newBackupSite(t *testing.T, lights int, options ...string) *backupSite {
@@ -49,8 +49,8 @@ func (s *appSite) deployNotes(more ...string) {
 	s.t.Helper()
 	s.mustCLI(append(append([]string{
 		"deploy", "notes", "--type", "MICRO", "--volume", "notes:/data", "--stable-for", "1s", "--wait",
-		"--check", `kind=exec command="test -s /data/m" interval=1s timeout=60s`, "--env", "TOKEN=a-secret-value",
-	}, more...), "--", "sh", "-c", counting)...)
+		"--check", `kind=exec command="test -s /data/m" interval=30s timeout=30s`, "--env", "TOKEN=a-secret-value",
+	}, more...), "--", "sh", "-c", countInTwoFiles)...)
 }
 
 // in runs a script in the replica of an app.
@@ -184,7 +184,7 @@ func TestBackups_APauseEndsWithoutTheAgent(t *testing.T) {
 	defer func() { _ = agent.Signal(syscall.SIGCONT) }()
 	until(t, "the replica continues", func() bool { return !paused() })
 	_ = agent.Signal(syscall.SIGCONT)
-	s.prints(j.ID+"  BACKUP  FAILED", "volume", "jobs")
+	s.prints(j.ID+" BACKUP FAILED", "volume", "jobs")
 	if o, err := s.api.VolumeRecord(t.Context(), "notes"); err != nil || len(o.Backups) > 0 || !strings.Contains(o.Failure, "--backup-pause") {
 		t.Errorf("the record is %+v: %v", o, err)
 	}
@@ -195,8 +195,8 @@ func TestBackups_APauseEndsWithoutTheAgent(t *testing.T) {
 func TestBackups_UnderSystemd(t *testing.T) {
 	t.Parallel()
 	s := &appSite{newHostServerFor(t, 2, append(shortLoss.flags(), "--volume-backup-to", t.TempDir())...)}
-	t.Cleanup(s.close)
 	s.heavy = &heavyNode{node: newNode(t)}
+	t.Cleanup(s.close)
 	s.heavy.start(t, s.hosts)
 	s.joined().deployNotes("--exclusive")
 	s.createKey()

@@ -59,6 +59,8 @@ overrides:
       - iproute2
       - nftables
       - systemd-container
+    recommends:
+      - restic
   rpm:
     depends:
       - libc.so.6(GLIBC_${GLIBC})(64bit)
@@ -69,3 +71,4 @@ overrides:
       - systemd-container
     recommends:
       - busybox
+      - restic

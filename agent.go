@@ -118,7 +118,7 @@ type Assignment struct {
 	Idle bool
 	// Capabilities lists the capabilities to add.
 	Capabilities []string
-	// Lease is how long the instance may run, counted from the request for these assignments; 0: without a limit.
+	// Lease limits the time that the instance runs, counted from the request for these assignments; 0: no limit.
 	Lease time.Duration
 }
 

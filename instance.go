@@ -76,7 +76,7 @@ type Instance struct {
 	AddedCapabilities []string `gorm:"column:added_capabilities;serializer:json" json:"addedCapabilities,omitempty"`
 	// CapabilityMask is the CapabilitySet.Mask that its node reported.
 	CapabilityMask string `gorm:"column:capability_mask" json:"capabilityMask,omitempty"`
-	// Lease is how long the instance may run after its node has last fetched its assignments; 0: without a limit. It
+	// Lease limits the time that the instance runs after its node last fetched its assignments; 0: no limit. It
 	// returns to 0 when the instance is known to have ended for good.
 	Lease time.Duration `gorm:"column:lease" json:"lease,omitempty"`
 	// Isolated reports that the instance has no network but its loopback.

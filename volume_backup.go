@@ -93,11 +93,10 @@ type VolumeBackup struct {
 	Size int64     `json:"size"` // of the files in bytes; 0: unknown
 }
 
-// VolumeRecord is what the server knows of a volume that belongs to an app or has backups. It outlasts the volume and
-// its node.
+// VolumeRecord describes a volume that belongs to an app or has backups. It outlasts the volume and its node.
 type VolumeRecord struct {
 	Name string `gorm:"column:name;primaryKey" json:"name"`
-	// Home is the node that last had the volume of an app; empty if the volume may be created anew. It keeps an app
+	// Home is the node that last had the volume of an app; empty if the volume may be created again. It keeps an app
 	// from starting with an empty volume after that node is gone.
 	Home NodeUID `gorm:"column:home" json:"home"`
 	// App is the path of the app whose settings apply; empty for none.

@@ -24,16 +24,16 @@ type VolumeJob struct {
 	Kind         VolumeJobKind   `gorm:"column:kind" json:"kind"`
 	Status       VolumeJobStatus `gorm:"column:status" json:"status"`
 	StatusReason string          `gorm:"column:status_reason" json:"statusReason"`
-	// Task is what the node does for it at present; empty for nothing.
+	// Task is its present step on the node; empty for none.
 	Task    VolumeTaskKind `gorm:"column:task" json:"task"`
 	NodeUID NodeUID        `gorm:"column:node_uid" json:"nodeUid"`
 	Node    NodeID         `gorm:"column:node" json:"node"`
 	AppID   AppID          `gorm:"column:app_id" json:"appId"`    // empty: the volumes belong to no app
 	Replica int            `gorm:"column:replica" json:"replica"` // number of the replica that mounts them
 	Volumes []JobVolume    `gorm:"column:volumes;serializer:json" json:"volumes"`
-	// Service runs the commands of a backup, or is the one that a verification has started; empty for none.
+	// Service runs the commands of a backup, or was started by a verification; empty for none.
 	Service ServiceID `gorm:"column:service" json:"service"`
-	// Paused is how long a backup has paused the writers.
+	// Paused is the time for which a backup has paused the writers.
 	Paused    time.Duration `gorm:"column:paused" json:"paused"`
 	CreatedAt time.Time     `gorm:"column:created_at;autoCreateTime:false" json:"createdAt"`
 	StartedAt *time.Time    `gorm:"column:started_at" json:"startedAt"`

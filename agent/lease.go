@@ -18,7 +18,8 @@ func (a *Agent) leaseClock() time.Duration {
 }
 
 func hasLeases(desired *muster.Assignments) bool {
-	return desired != nil && slices.ContainsFunc(desired.Instances, func(w *muster.Assignment) bool { return w.Lease > 0 })
+	leased := func(w *muster.Assignment) bool { return w.Lease > 0 }
+	return desired != nil && slices.ContainsFunc(desired.Instances, leased)
 }
 
 // renewLeases renews the leases of the assignments. They count from asked, the time of the request, so a response that

@@ -19,7 +19,7 @@ const (
 	hookLimit = time.Hour
 	// lastHookLimit is the timeout of the command after a backup that was interrupted.
 	lastHookLimit = 5 * time.Second
-	// pauseMargin is how much later than the agent a supervisor ends a pause.
+	// pauseMargin lets the agent end a pause before the supervisor does.
 	pauseMargin = 2 * time.Second
 )
 

@@ -37,7 +37,7 @@ func (a *Agent) features() []string {
 	return features
 }
 
-// runVolumeTasks runs each assigned task once, and cancels those that are no longer assigned. An agent that restarts
+// runVolumeTasks runs each assigned task once, and cancels it when it is no longer assigned. An agent that restarts
 // runs them again.
 func (a *Agent) runVolumeTasks(ctx context.Context) error {
 	var work sync.WaitGroup
@@ -150,7 +150,7 @@ func (t *volumeTask) checkNames() error {
 	return nil
 }
 
-// note adds the backups of a volume to the result. used is the one that was created or read.
+// note adds the backups of a volume to the result. used names the backup that was created or read.
 func (t *volumeTask) note(name, used string, backups []muster.VolumeBackup) {
 	t.result.Volumes = append(t.result.Volumes,
 		muster.VolumeResult{Name: name, Backup: used, Backups: backups[:min(len(backups), muster.MaxListedBackups)]})

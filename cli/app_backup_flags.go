@@ -17,7 +17,8 @@ type appBackupFlags struct {
 
 func (b *appBackupFlags) declare(f *pflag.FlagSet) {
 	f.DurationVar(&b.every, "backup-every", 0, "interval between backups of the volumes; at first 0s, which is none")
-	f.Var(amountValue{&b.keep, "int", readInteger}, "backup-keep", "`NUMBER` of the newest backups to keep; at first 24")
+	f.Var(amountValue{&b.keep, "int", readInteger}, "backup-keep",
+		"`NUMBER` of the newest backups to keep; at first 24")
 	f.Var(amountValue{&b.keepDays, "int", readInteger}, "backup-keep-days",
 		"`NUMBER` of days whose last backup is kept too; at first 7")
 	f.DurationVar(&b.pause, "backup-pause", 0,

@@ -215,7 +215,8 @@ func (d *appFlags) rollout(in *muster.DeployAppInput) error {
 	set(f, "deadline", &in.Deadline, d.deadline)
 	set(f, "exclusive", &in.Exclusive, d.exclusive)
 	set(f, "one-per-node", &in.OnePerNode, d.onePerNode)
-	err := cmp.Or(setCommand(f, "before-deploy", &in.BeforeDeploy, d.beforeDeploy), d.backup.onto(f, &in.BackupSettings))
+	err := cmp.Or(setCommand(f, "before-deploy", &in.BeforeDeploy, d.beforeDeploy),
+		d.backup.onto(f, &in.BackupSettings))
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ volumes, and wait until they run. What was written after those backups is not th
 If the lost node returns, its replicas are stopped. Its volumes are renamed and kept, so
 that you can copy newer data from them.`
 
-// recoverPatience is how long a recovery waits for the replicas after their volumes were restored.
+// recoverPatience limits the wait for the replicas after their volumes were restored.
 const recoverPatience = 30 * time.Minute
 
 func (a *app) appRecoverCommand() *cobra.Command {

@@ -147,7 +147,8 @@ func (a *app) printApp(w io.Writer, d appDetails) {
 		records[k] = &d.Backups.VolumeRecords[k]
 	}
 	if p := &d.Backups.BackupPolicy; len(records) > 0 || p.Every > 0 {
-		shown = append(shown, "backups", policyText(p), "before backup", words(p.Before), "after backup", words(p.After))
+		shown = append(shown, "backups", policyText(p),
+			"before backup", words(p.Before), "after backup", words(p.After))
 	}
 	fields(w, a.painter(), append(shown, "created", o.CreatedAt.Format(time.RFC3339))...)
 	if len(d.Services) > 0 {

@@ -97,7 +97,7 @@ func (a *app) planDrain(ctx context.Context, id string) error {
 const nodeRemoveLong = `Remove a node from the cluster; its instances become LOST. If the node is HEALTHY, the
 replicas of apps move to other nodes first, as in a drain, and the command waits for that.`
 
-// removePatience is how long node remove waits for replicas to move.
+// removePatience limits the wait of node remove for replicas to move.
 const removePatience = 30 * time.Minute
 
 func (a *app) nodeRemoveCommand() *cobra.Command {
@@ -106,12 +106,13 @@ func (a *app) nodeRemoveCommand() *cobra.Command {
 		Use: "remove NODE", Short: "Remove a node from the cluster; its instances become LOST", Long: nodeRemoveLong,
 		Args: exactly(1, "a node's id or uid"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return a.withNode(c.Context(), printNodeEnd, func(ctx context.Context, api *client.Client) (*client.Node, error) {
+			remove := func(ctx context.Context, api *client.Client) (*client.Node, error) {
 				if force {
 					return api.RemoveNode(ctx, args[0])
 				}
 				return a.retireNode(ctx, api, args[0])
-			})
+			}
+			return a.withNode(c.Context(), printNodeEnd, remove)
 		},
 	}
 	c.Flags().BoolVar(&force, "force", false, "remove it at once, without moving replicas first")

@@ -66,7 +66,8 @@ func (a *app) volumeRestoreCommand() *cobra.Command {
 	var node string
 	var detach bool
 	c := &cobra.Command{
-		Use: "restore VOLUME", Short: "Restore a backup of a volume", Long: volumeRestoreLong, Args: exactly(1, aVolume),
+		Use: "restore VOLUME", Short: "Restore a backup of a volume", Long: volumeRestoreLong,
+		Args:    exactly(1, aVolume),
 		Example: "  muster volume restore pgdata\n  muster volume restore pgdata --backup 4f1c9a02 --as pgdata-monday",
 		RunE: func(c *cobra.Command, args []string) error {
 			restore := func(api *client.Client, ctx context.Context, name string) (*muster.VolumeJob, error) {

@@ -46,7 +46,8 @@ func (a *app) volumeKeyCreateCommand() *cobra.Command {
 }
 
 func replaceKeyFlag(c *cobra.Command, replace *bool) {
-	c.Flags().BoolVar(replace, "replace", false, "replace the server's key; backups that were made with it still need it")
+	c.Flags().BoolVar(replace, "replace", false,
+		"replace the server's key; backups that were made with it still need it")
 }
 
 func (a *app) volumeKeyImportCommand() *cobra.Command {
@@ -68,7 +69,7 @@ func (a *app) volumeKeyImportCommand() *cobra.Command {
 				return err
 			}
 			return a.write(map[string]bool{"imported": true}, func(w io.Writer) {
-				_, _ = fmt.Fprintln(w, "the server has the key; to test it, run muster volume list-backups VOLUME --scan")
+				_, _ = fmt.Fprintln(w, "the server has the key; test it with muster volume list-backups VOLUME --scan")
 			})
 		},
 	}

@@ -37,7 +37,9 @@ func (r *queryResolver) VolumeJob(ctx context.Context, id string) (*muster.Volum
 	return r.registry.Seen(ctx).VolumeJob(id), nil
 }
 
-func (r *queryResolver) VolumeJobs(ctx context.Context, first *int, after *string) (*muster.VolumeJobConnection, error) {
+func (r *queryResolver) VolumeJobs(
+	ctx context.Context, first *int, after *string,
+) (*muster.VolumeJobConnection, error) {
 	return r.registry.Seen(ctx).VolumeJobs(muster.PageInput{First: first, After: after})
 }
 

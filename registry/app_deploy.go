@@ -159,7 +159,8 @@ func (r *Registry) merge(
 		}
 	}
 	if a.Backup = in.BackupOnto(a.Backup); in.BackupEvery != nil && *in.BackupEvery > 0 && !release.HasVolumes() {
-		return nil, muster.InvalidField("backupEvery", "the app has no volume to back up; host directories do not count")
+		return nil, muster.InvalidField("backupEvery",
+			"the app has no volume to back up; host directories do not count")
 	}
 	if in.Replicas != nil {
 		a.Replicas = *in.Replicas

@@ -16,8 +16,8 @@ type Recovery struct {
 }
 
 // RecoverApp gives up the replicas of an app on nodes that are not HEALTHY, and restores their volumes elsewhere. The
-// replicas start again when the jobs have succeeded. A node that returns stops its replicas, and keeps its volumes under
-// other names. CONFLICT: nothing is lost, or a volume has no backup; NO_CAPACITY: no other node fits.
+// replicas start again when the jobs have succeeded. A node that returns stops its replicas, and renames its
+// volumes. CONFLICT: nothing is lost, or a volume has no backup; NO_CAPACITY: no other node fits.
 func (r *Registry) RecoverApp(ctx context.Context, in muster.RecoverAppInput) (*Recovery, error) {
 	out := &Recovery{}
 	var err error

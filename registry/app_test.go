@@ -20,11 +20,16 @@ type farm struct {
 	t        testing.TB
 	nodes    []*muster.Node
 	sequence int64
+	silent   map[muster.NodeUID]bool
+	disks    disks
 }
 
 // newFarm joins one node for each amount of memory.
 func newFarm(t testing.TB, memory ...int) *farm {
-	f := &farm{world: open(t, setup{}), t: t}
+	f := &farm{world: open(t, setup{}), t: t, silent: map[muster.NodeUID]bool{}}
+	f.disks = disks{
+		volumes: map[muster.NodeUID]map[string]string{}, backups: map[string][]muster.VolumeBackup{}, content: map[string]string{},
+	}
 	for _, mb := range memory {
 		f.add(mb)
 	}
@@ -33,7 +38,7 @@ func newFarm(t testing.TB, memory ...int) *farm {
 
 func (f *farm) add(memory int) {
 	in := nodeInput(fmt.Sprint("n", len(f.nodes)+1), 64, memory)
-	in.Features = muster.Features()
+	in.Features = append(muster.Features(), muster.FeatureRestic)
 	out, err := f.RegisterNode(ctx, in)
 	if err != nil {
 		f.t.Fatal(err)
@@ -44,6 +49,9 @@ func (f *farm) add(memory int) {
 func (f *farm) reportAll() {
 	f.sequence++
 	for _, n := range f.nodes {
+		if f.silent[n.UID] || !f.View().NodeByUID(n.UID).Live() {
+			continue
+		}
 		wanted, err := f.Assignments(ctx, n.UID, n.Incarnation)
 		if err != nil {
 			f.t.Fatal(err)
@@ -69,6 +77,7 @@ func (f *farm) reportAll() {
 				in.Instances = append(in.Instances, m)
 			}
 		}
+		f.disks.work(wanted, &in)
 		if _, _, err := f.ReportInstances(ctx, in); err != nil {
 			f.t.Fatal(err)
 		}

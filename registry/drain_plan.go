@@ -108,7 +108,8 @@ func (r *Registry) RetireNode(ctx context.Context, id string) (*muster.Node, int
 			return r.takeOut(v, w, n, muster.Removed, "removed by "+name), nil
 		case len(stuck) > 0:
 			return nil, muster.Errorf(muster.Conflict, "not all replicas of %s can move (%s): see muster node drain "+
-				"%[1]s --plan, or remove the node at once with --force", n.ID, strings.Join(stuck[:min(len(stuck), 3)], "; "))
+				"%[1]s --plan, or remove the node at once with --force",
+				n.ID, strings.Join(stuck[:min(len(stuck), 3)], "; "))
 		}
 		after := n.Clone()
 		after.Schedulable, after.Drain = false, &muster.Drain{Since: state.Stamp(r.opts.Now()), Removes: true}

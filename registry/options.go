@@ -64,7 +64,7 @@ type Options struct {
 	Insecure string
 	// DefaultRegistry is the OCI registry of references that name none, such as docker.io. Empty: they are not pulled.
 	DefaultRegistry string
-	// ReplaceAfter is how long a node is UNHEALTHY before its replicas are started elsewhere; 0: DefaultReplaceAfter.
+	// ReplaceAfter is the time that a node is UNHEALTHY before its replicas move; 0: DefaultReplaceAfter.
 	ReplaceAfter time.Duration
 }
 

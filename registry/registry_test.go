@@ -73,7 +73,7 @@ func open(t testing.TB, s setup) *world {
 	}
 	deps := registry.Deps{
 		Store: durable, History: st, Hub: w.hub, Agents: w.agents, Logger: slog.New(slog.DiscardHandler),
-		Certificates: s.certs, KeysChanged: s.keysChanged,
+		Certificates: s.certs, KeysChanged: s.keysChanged, HasVolumeTarget: true,
 	}
 	if s.feed != nil {
 		deps.Feed = s.feed

@@ -21,7 +21,7 @@ type placer struct {
 	app     *muster.App
 	home    map[int]muster.NodeUID   // of the last replica with each number
 	on      map[muster.NodeUID]int   // how many of these homes each node has
-	numbers map[muster.NodeUID][]int // of all replicas on each node, including those that are being replaced
+	numbers map[muster.NodeUID][]int // of all replicas on each node, also outgoing ones
 	// refused has the reasons why replicas did not fit, by the node to which they were bound.
 	refused map[muster.NodeUID]string
 }
@@ -111,7 +111,8 @@ func (p *placer) need(v View, release *muster.Release, s *muster.Service, i *mus
 		}
 		ask.Refuse = func(n *muster.Node) string {
 			if k := other(n); k >= 0 {
-				return "it has " + muster.ReplicaName(p.app.Name, p.numbers[n.UID][k]) + ", and the app allows one per node"
+				name := muster.ReplicaName(p.app.Name, p.numbers[n.UID][k])
+				return "it has " + name + ", and the app allows one per node"
 			}
 			return refuse(n)
 		}

@@ -24,7 +24,7 @@ func noVolume(name string) error {
 	return muster.Errorf(muster.NotFound, "there is no volume %q: see the list of volumes", name)
 }
 
-// backUp enqueues the backup of the volumes of a set. It leaves out those that were never created.
+// backUp enqueues the backup of the volumes of a set. It skips volumes that were never created.
 func (r *Registry) backUp(v View, w *Writes, set volumeSet) (*muster.VolumeJob, error) {
 	if err := r.checkTarget(); err != nil {
 		return nil, err
@@ -142,7 +142,8 @@ func (r *Registry) ScheduleVolumeBackups(
 		if err := r.checkTarget(); err != nil && every > 0 {
 			return nil, err
 		}
-		changeRecord(v, w, name, "its schedule was changed", func(o *muster.VolumeRecord) { o.Every, o.App = every, "" })
+		changeRecord(v, w, name, "its schedule was changed",
+			func(o *muster.VolumeRecord) { o.Every, o.App = every, "" })
 		return nil, nil
 	})
 	return r.View().VolumeRecord(name), revision, err

@@ -44,7 +44,8 @@ func (r *Registry) CancelVolumeJob(ctx context.Context, id string) (*muster.Volu
 	return r.orderJob(ctx, muster.CheckID("id", id), func(v View, w *Writes) (*muster.VolumeJob, error) {
 		switch j := v.VolumeJob(id); {
 		case j == nil:
-			return nil, muster.Errorf(muster.NotFound, "there is no job %q: see muster volume jobs", muster.Redacted(id))
+			return nil, muster.Errorf(muster.NotFound,
+				"there is no job %q: see muster volume jobs", muster.Redacted(id))
 		case j.Ended():
 			return nil, muster.Errorf(muster.Conflict, "%s has %s already", j.ID, j.Status)
 		case j.Task == muster.RenameTask:

@@ -124,7 +124,7 @@ func volumeNames(mounts []muster.VolumeMount) (names []string) {
 	return names
 }
 
-// setOf returns the set in which a volume is backed up. Of several apps, it prefers the one that its record names.
+// setOf returns the set in which a volume is backed up. Of several apps, it prefers the app in its record.
 func setOf(v View, name string) volumeSet {
 	found := volumeSet{mounted: []string{name}, backedUp: []string{name}}
 	for a := range v.Apps() {
@@ -202,14 +202,15 @@ func whereLost(v View, name string) string {
 	}
 }
 
-// lateAfter is how much longer than two intervals the newest backup may be old, because backups take time.
+// lateAfter is added to two intervals before a backup counts as overdue, because backups take time.
 const lateAfter = 10 * time.Minute
 
 // volumeConditions returns the conditions about the scheduled backups of volumes.
 func volumeConditions(v View, now time.Time) (out []*muster.Condition) {
 	reasons, since := map[muster.ConditionName][]string{}, map[muster.ConditionName]time.Time{}
 	add := func(name muster.ConditionName, o *muster.VolumeRecord, at time.Time, reason string) {
-		if reasons[name] = append(reasons[name], o.Name+": "+reason); len(reasons[name]) == 1 || at.Before(since[name]) {
+		reasons[name] = append(reasons[name], o.Name+": "+reason)
+		if len(reasons[name]) == 1 || at.Before(since[name]) {
 			since[name] = at
 		}
 	}

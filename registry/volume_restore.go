@@ -29,7 +29,7 @@ func (r *Registry) RestoreVolume(ctx context.Context, in muster.RestoreVolumeInp
 	})
 }
 
-// checkUnused refuses a volume that instances use, except those that are being removed from silent nodes.
+// checkUnused refuses a volume that instances use, unless they are being removed from silent nodes.
 func checkUnused(v View, name string) error {
 	for n := range storing(v) {
 		for i := range volumeUsers(v, n.UID, name) {
@@ -48,7 +48,7 @@ func checkUnused(v View, name string) error {
 	return nil
 }
 
-// restore enqueues new restores. They supersede those that have not finished on nodes that are lost now.
+// restore enqueues new restores. They supersede unfinished restores on lost nodes.
 func (r *Registry) restore(v View, w *Writes, jobs ...*muster.VolumeJob) error {
 	for _, j := range jobs {
 		if err := r.prepareRestore(v, j); err != nil {

@@ -55,7 +55,7 @@ func (r *Registry) chore(ctx context.Context, m Mutation) {
 	}
 }
 
-// tendJob starts a job whose turn has come, fails one whose node is lost, and deletes one that ended a while ago.
+// tendJob starts a job whose turn has come, fails one whose node is lost, and deletes an old one.
 func (r *Registry) tendJob(ctx context.Context, seen *muster.VolumeJob) {
 	decided, failure := false, ""
 	if seen.Kind == muster.VerifyJob && seen.Service != "" && !seen.Ended() {

@@ -70,7 +70,9 @@ func (r *Registry) checkNode(v View, set volumeSet, preferred func(*muster.Node)
 
 // isolatedReplica returns a copy of a replica that has the temporary volumes of a job, and can affect nothing else: it
 // has no network, no entries and no writable host directory.
-func (r *Registry) isolatedReplica(v View, set volumeSet, j *muster.VolumeJob) (*muster.Service, *muster.Instance, error) {
+func (r *Registry) isolatedReplica(
+	v View, set volumeSet, j *muster.VolumeJob,
+) (*muster.Service, *muster.Instance, error) {
 	s, i, err := r.newReplica(v, set.release, set.number)
 	if err != nil {
 		return nil, nil, err

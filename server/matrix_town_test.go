@@ -54,7 +54,7 @@ func newTownThatLogs(t *testing.T, to slog.Handler) *town {
 	t.Helper()
 	dir := t.TempDir()
 	s, err := server.Open(t.Context(), server.Options{
-		DataDir: dir, Listen: "127.0.0.1:0", Logger: slog.New(to),
+		DataDir: dir, Listen: "127.0.0.1:0", Logger: slog.New(to), VolumeBackupTo: t.TempDir(),
 		UnhealthyAfter: time.Hour, PruneAfter: 2 * time.Hour, // its nodes have no agents
 	})
 	if err != nil {

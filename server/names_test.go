@@ -38,7 +38,7 @@ func idPaths(schema *ast.Schema, path string, of *ast.Type) (paths []string) {
 // nameless matches the paths of ids without another name: the id of a node is its name, join tokens have none, and
 // agents report by id. The names of apps are unique, so they need none of these checks.
 var nameless = regexp.MustCompile(
-	`\.(nodeId|uid)$|^(node|\w+Node|revokeJoinToken|reportInstances|app|apps|appChanges|\w+App|\w+Rollout)\.`)
+	`\.(nodeId|uid)$|^(node|\w+Node|revokeJoinToken|reportInstances|app|apps|appChanges|\w+App|\w+Rollout|planDrain|\w*[vV]olumeJob)\.`)
 
 // namedCall is an operation with a %q for a name. Its answer contains the id of the named object.
 type namedCall struct{ kind, operation string }
@@ -191,6 +191,11 @@ func TestCursors_EveryListRefusesThoseOfOthers(t *testing.T) {
 		t.Fatal(got.body)
 	}
 	w.must(admin, `mutation { deployApp(input: {name: "a1", replicas: 0, command: "x"}) { revision } }`)
+	w.must(admin, `mutation { setVolumeBackupKey(input: {}) { revision } }`)
+	w.must(admin, fmt.Sprintf(`mutation { reportInstances(input: {uid: %q, incarnation: 1, sequence: 99, epoch: "", appliedRevision: 0,
+		instances: [], volumes: ["on-a1"], features: ["restic", "volume-tasks"]}) { revision } }`, w.ids["own uid"]))
+	w.must(admin, `mutation { scheduleVolumeBackups(input: {name: "on-a1", every: "1h"}) { revision } }`)
+	w.must(admin, `mutation { backUpVolume(input: {name: "on-a1"}) { revision } }`)
 	encode := func(key string) string { return base64.RawURLEncoding.EncodeToString([]byte(key)) }
 	own := map[string]string{}
 	all := []string{"", "nonsense", "abcd", "i-1", encode("garbage"), encode("i-0"), encode("node:"), encode("-1")}

@@ -116,7 +116,8 @@ func (b *bucket) Walk(ctx context.Context, dir string) (found []Stored, err erro
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the listing
-	for o := range b.client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + dir + "/", Recursive: true}) {
+	below := minio.ListObjectsOptions{Prefix: b.prefix + dir + "/", Recursive: true}
+	for o := range b.client.ListObjects(ctx, b.name, below) {
 		if o.Err != nil {
 			return nil, b.failed(o.Err)
 		}

@@ -5,9 +5,8 @@
 #
 #   internal/build/packages.sh together|alone|skip
 #
-# `together` are those that can run beside others. `alone` are those that make
-# real instances: they measure limits and count what is left on the machine, and
-# run one at a time. `skip` prints the single tests to leave out, for go test -skip.
+# `together` are those that can all run at once. `alone` are those that make real
+# instances; test.sh gives them more room. `skip` prints the single tests to leave out, for go test -skip.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 

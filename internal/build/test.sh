@@ -11,10 +11,23 @@ export RAPID_SEED=${RAPID_SEED:-1}
 together=$(internal/build/packages.sh together)
 alone=$(internal/build/packages.sh alone)
 skip=$(internal/build/packages.sh skip)
-status=0
+program=$(grep '/cmd/muster$' <<<"$alone" || true)
+alone=$(grep -v '/cmd/muster$' <<<"$alone" || true)
 # The time limit only ends a test that hangs. Beside other work, a package takes several times its usual time.
-go test -timeout=40m -skip="$skip" "$@" $together || status=$?
+test=(go test -timeout=40m)
+status=0
+# The tests of the program take longest and mostly wait, so they run beside all others.
+if [ -n "$program" ]; then
+	log=$(mktemp)
+	trap 'rm -f "$log"' EXIT
+	"${test[@]}" -parallel=4 "$@" "$program" >"$log" 2>&1 &
+fi
+"${test[@]}" -skip="$skip" "$@" $together || status=$?
 if [ -n "$alone" ]; then
-	go test -timeout=40m -p=1 "$@" $alone || status=$?
+	"${test[@]}" -p=1 "$@" $alone || status=$?
+fi
+if [ -n "$program" ]; then
+	wait $! || status=$?
+	cat "$log"
 fi
 exit $status

@@ -11,7 +11,7 @@ import (
 )
 
 // restic reads a file again only if its times have changed. A write to a mapped file changes them only if its page was
-// clean, and two writes within a tick of the kernel's clock leave the same time. Settle and MarkChanged close both gaps.
+// clean, and two writes within a tick of the kernel's clock leave the same time. This file closes both gaps.
 
 // Settle writes the dirty pages of a volume to the disk, and returns a time after which each write changes the ctime of
 // its file at least once.

@@ -17,11 +17,11 @@ import (
 
 // Transport sends requests of restic's REST protocol to the server. *client.Client implements it.
 type Transport interface {
-	// RepositoryRequest sends a request whose path begins with the name of a volume. It returns responses of any status.
+	// RepositoryRequest sends a request whose path begins with the name of a volume. It returns any response.
 	RepositoryRequest(job string, request *http.Request) (*http.Response, error)
 }
 
-// patience is how long requests may fail before restic is ended. It outlasts a restart of the server.
+// patience is the time for which requests may fail before restic is ended. It outlasts a restart of the server.
 const patience = 20 * time.Second
 
 // Session runs restic for one job. Its methods must not be called concurrently.

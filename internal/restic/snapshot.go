@@ -66,12 +66,15 @@ func (s *Session) clear(ctx context.Context, volume, kind string) error {
 
 // Snapshots returns the backups of a volume, newest first, and the ids of its drafts. Without a repository, there are
 // none.
-func (s *Session) Snapshots(ctx context.Context, volume string) (backups []muster.VolumeBackup, drafts []string, err error) {
+func (s *Session) Snapshots(
+	ctx context.Context, volume string,
+) (backups []muster.VolumeBackup, drafts []string, err error) {
 	if config, err := s.ask(ctx, http.MethodGet, volume, "config"); config == nil {
 		return nil, nil, err
 	}
 	var out bytes.Buffer
-	if err := s.run(ctx, run{volume: volume, args: []string{"snapshots", "--json", "--no-lock"}, out: &out}); err != nil {
+	args := []string{"snapshots", "--json", "--no-lock"}
+	if err := s.run(ctx, run{volume: volume, args: args, out: &out}); err != nil {
 		return nil, nil, err
 	}
 	var all []struct {
@@ -139,7 +142,7 @@ func (s *Session) Forget(ctx context.Context, volume string, ids []string) error
 	return s.run(ctx, run{volume: volume, args: append([]string{"forget", "--prune", "--quiet"}, ids...)})
 }
 
-// spareRoom is what a restore leaves free on the disk, in bytes.
+// spareRoom is the space that a restore leaves free on the disk, in bytes.
 const spareRoom = 256 << 20
 
 // Restore writes a snapshot durably to target/VOLUME, and returns the size of its files. restic verifies all data that
@@ -164,7 +167,8 @@ func (s *Session) Restore(ctx context.Context, volume, id, target string) (size 
 		return stats.Size, fmt.Errorf("the node has %d MiB free, but backup %s of %s needs %d MiB and %d to spare",
 			free>>20, id, volume, stats.Size>>20+1, spareRoom>>20)
 	}
-	if err := s.run(ctx, run{volume: volume, args: []string{"restore", "--no-lock", "--target", target, id}}); err != nil {
+	args = []string{"restore", "--no-lock", "--target", target, id}
+	if err := s.run(ctx, run{volume: volume, args: args}); err != nil {
 		return stats.Size, fmt.Errorf("backup %s of %s cannot be restored: %w", id, volume, err)
 	}
 	return stats.Size, syncFS(target)
@@ -172,7 +176,9 @@ func (s *Session) Restore(ctx context.Context, volume, id, target string) (size 
 
 // Retain divides backups, which are sorted newest first. It keeps the newest ones, the last one of each of the newest
 // days in UTC that have one, and those with the ids in always.
-func Retain(backups []muster.VolumeBackup, newest, days int, always []string) (kept []muster.VolumeBackup, expired []string) {
+func Retain(
+	backups []muster.VolumeBackup, newest, days int, always []string,
+) (kept []muster.VolumeBackup, expired []string) {
 	day := ""
 	for k, b := range backups {
 		lastOfDay := b.At.UTC().Format(time.DateOnly) != day

@@ -10,37 +10,54 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/agent/driver/drivertest"
 	"github.com/muster-cloud/muster/registry"
 )
 
-// TestApps deploys, scales, pauses, rolls back, stops and removes apps in bad weather. Afterwards each app has exactly
-// the replicas that it should have, and the checks of every simulation hold.
+// TestApps deploys, scales, pauses, rolls back, stops and removes apps in bad weather, while nodes are drained, frozen
+// and removed. No exclusive replica ever runs twice. Afterwards each app has exactly the replicas that it should have,
+// and the checks of every simulation hold.
 func TestApps(t *testing.T) {
+	small := func(p *plan) { p.nodes, p.chaos = min(p.nodes, 4), min(p.chaos, 8*time.Minute) }
+	playSeeds(t, small, func(o *operator, ctx context.Context, h *holders) {
+		if o.dice.chance(0.2) {
+			o.lossWish(ctx, h)
+		} else {
+			o.appWish(ctx)
+		}
+	})
+}
+
+// playSeeds runs the simulation of apps for each seed, with operators that act by wish.
+func playSeeds(t *testing.T, shape func(*plan), wish func(*operator, context.Context, *holders)) {
 	first := flagged[int](flagFirst)
 	for seed := first; seed < first+flagged[int](flagSeeds); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			var c *cluster
+			h := &holders{running: map[*drivertest.Process]*node{}, last: map[string]*node{}}
 			synctest.Test(t, func(t *testing.T) {
 				c = newCluster(t, uint64(seed), flagged[bool](flagLog))
-				c.playApps()
+				h.c = c
+				shape(&c.plan)
+				c.playApps(h, wish)
 			})
 			c.judged(t)
-			t.Log(c.releaseTally())
+			t.Log(c.releaseTally(), "exclusive replicas have moved", h.moves, "times")
 		})
 	}
 }
 
 const appSecret = "a-secret-value"
 
-func (c *cluster) playApps() {
-	c.plan.nodes, c.plan.chaos = min(c.plan.nodes, 4), min(c.plan.chaos, 8*time.Minute)
+func (c *cluster) playApps(h *holders, wish func(*operator, context.Context, *holders)) {
 	var cancel context.CancelFunc
 	c.ctx, cancel = context.WithCancel(context.Background())
 	c.start()
 	for k := range c.plan.nodes {
 		n := c.newNode(k + 1)
 		n.joins, n.cpus, n.memory = 0, 8, 4096 // all replicas fit on any node
+		n.host.Program("hold", h.program(n))
 		c.nodes = append(c.nodes, n)
 		c.background(n.supervise)
 	}
@@ -50,7 +67,7 @@ func (c *cluster) playApps() {
 		o := c.newOperator(k + 1)
 		c.background(func() {
 			for sleep(people, o.dice.span(0, c.plan.pause)) {
-				o.appWish(people)
+				wish(o, people, h)
 			}
 		})
 	}
@@ -59,8 +76,13 @@ func (c *cluster) playApps() {
 	for _, n := range c.nodes {
 		n.host.SetImages("minimal")
 	}
+	pass(2 * time.Minute) // for frozen hosts
 	c.calm()
 	o := c.newOperator(0)
+	for _, n := range c.nodes {
+		o.node(c.ctx, "uncordon", func(ctx context.Context, l *life) (*muster.Node, int64, error) { return l.UncordonNode(ctx, n.name) })
+	}
+	pass(5 * time.Minute)
 	for a := range c.life.Load().View().Apps() {
 		if a.Paused {
 			o.app(c.ctx, "resume", a.ID, (*life).ResumeRollout)
@@ -77,22 +99,26 @@ func (c *cluster) playApps() {
 	}
 }
 
+func deployment(d *registry.Deployment, err error) (*muster.App, int64, error) {
+	if err != nil {
+		return nil, 0, err
+	}
+	return d.App, d.Revision, nil
+}
+
+func (o *operator) deployApp(ctx context.Context, in muster.DeployAppInput) {
+	o.app(ctx, "deploy", muster.AppID(in.Name), func(l *life, ctx context.Context, _ muster.AppID) (*muster.App, int64, error) {
+		return deployment(l.DeployApp(ctx, in))
+	})
+}
+
 func (o *operator) appWish(ctx context.Context) {
-	id := pick(o.dice, []muster.AppID{"web", "web", "api"})
+	id := pick(o.dice, []muster.AppID{"web", "web", "api", "lock"})
 	o.requests++
 	request := fmt.Sprintf("%s/%d", o.name, o.requests)
-	deployment := func(d *registry.Deployment, err error) (*muster.App, int64, error) {
-		if err != nil {
-			return nil, 0, err
-		}
-		return d.App, d.Revision, nil
-	}
 	switch wish := o.dice.below(24); {
 	case wish < 9:
-		in := o.appInput(string(id), request)
-		o.app(ctx, "deploy", id, func(l *life, ctx context.Context, _ muster.AppID) (*muster.App, int64, error) {
-			return deployment(l.DeployApp(ctx, in))
-		})
+		o.deployApp(ctx, o.appInput(string(id), request))
 	case wish < 13:
 		in := muster.ScaleAppInput{ID: id, Replicas: o.dice.below(6)}
 		o.app(ctx, "scale", id, func(l *life, ctx context.Context, _ muster.AppID) (*muster.App, int64, error) {
@@ -142,6 +168,9 @@ func (o *operator) appInput(name, request string) muster.DeployAppInput {
 	}
 	if o.dice.chance(0.3) {
 		in.BeforeDeploy = []string{"exit", "0", "migrated"}
+	}
+	if name == "lock" {
+		in.Exclusive, in.Surge, in.Command = new(true), nil, []string{"hold"}
 	}
 	switch o.dice.below(12) {
 	case 0:

@@ -42,6 +42,7 @@ type node struct {
 	addr     string
 	moves    int
 	boots    int
+	thaws    time.Time     // the end of its last freeze
 	downtime time.Duration // after the next end of the agent
 	agent    *process
 }
@@ -265,6 +266,8 @@ type caller struct {
 }
 
 func overWire[T any](ctx context.Context, a *caller, kind string, do func(context.Context, *life) (T, error)) (T, error) {
+	a.n.awaitThaw()
+	defer a.n.awaitThaw()
 	if a.p.dead.Load() {
 		var none T
 		return none, errDead

@@ -39,13 +39,15 @@ func TestStore_EachKindOfObject(t *testing.T) {
 		ID: "app-1/1", CreatedAt: at, Env: muster.Map{"A": "b"}, EnvNames: []string{"A"}, BeforeDeploy: []string{},
 		Settings: muster.AppSettings{Checks: []muster.Check{}, Port: new(0)}, // empty is not absent
 	}}
+	b.VolumeRecords = []*muster.VolumeRecord{{Name: "data", Home: "gone", Every: 7, AttemptedAt: &at, Verification: &muster.Verification{Took: 1}}}
+	b.VolumeJobs = []*muster.VolumeJob{{ID: "job-1", Volumes: []muster.JobVolume{{Name: "data"}}, CreatedAt: at, StartedAt: &at, EndedAt: &at}}
 	commit(t, s, b)
 
 	got := load(t, s)
 	want := *got
 	want.Nodes, want.Instances, want.Services, want.Conditions = b.Nodes, b.Instances, b.Services, b.Conditions
 	want.Images, want.Entries, want.Keys, want.Tokens = b.Images, b.Entries, b.Keys, b.Tokens
-	want.Apps, want.Releases = b.Apps, b.Releases
+	want.Apps, want.Releases, want.VolumeRecords, want.VolumeJobs = b.Apps, b.Releases, b.VolumeRecords, b.VolumeJobs
 	if diff := cmp.Diff(&want, got); diff != "" {
 		t.Errorf("-written +loaded:\n%s", diff)
 	}
@@ -56,12 +58,13 @@ func TestStore_EachKindOfObject(t *testing.T) {
 	b = j.batch()
 	b.DeletedNodes, b.DeletedInstances, b.DeletedServices = []muster.NodeUID{node.UID}, []muster.InstanceID{instance.ID}, []muster.ServiceID{"svc-1"}
 	b.DeletedApps, b.DeletedReleases = []muster.AppID{"app-1"}, []string{"app-1/1"}
+	b.DeletedVolumeRecords, b.DeletedVolumeJobs = []string{"data"}, []string{"job-1"}
 	b.DeletedImages, b.DeletedEntries = []string{"debian"}, []string{"e"}
 	b.DeletedKeys, b.DeletedTokens = []muster.KeyID{"k-1"}, []muster.TokenID{"t-1"}
 	commit(t, s, b)
 	got = load(t, s)
 	left := len(got.Nodes) + len(got.Instances) + len(got.Services) + len(got.Images) + len(got.Entries) + len(got.Keys) + len(got.Tokens)
-	if left += len(got.Apps) + len(got.Releases); left != 0 {
+	if left += len(got.Apps) + len(got.Releases) + len(got.VolumeRecords) + len(got.VolumeJobs); left != 0 {
 		t.Errorf("%d objects are left: %+v", left, got)
 	}
 }

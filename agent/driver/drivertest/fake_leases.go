@@ -25,11 +25,18 @@ func (f *Fake) RenewLeases(_ context.Context, ends map[string]time.Duration) err
 	return nil
 }
 
+// DelayLeases lets no machine end by its lease for some time, as on a host that is frozen.
+func (h *Host) DelayLeases(d time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.delayed = time.Since(h.created) + d
+}
+
 // enforceLease ends a machine at the end of its lease.
 func (h *Host) enforceLease(m *machine) {
 	for {
 		h.mu.Lock()
-		left := h.leases[m.process.Spec.Machine] - time.Since(h.created)
+		left := max(h.leases[m.process.Spec.Machine], h.delayed) - time.Since(h.created)
 		h.mu.Unlock()
 		if left <= 0 {
 			h.end(m, nil, muster.LeaseExpired)

@@ -28,6 +28,7 @@ type Host struct {
 	lastPID  int
 	created  time.Time
 	leases   map[string]time.Duration // ends since created, by machine
+	delayed  time.Duration            // since created; no lease is enforced before
 
 	processes       map[driver.ProcessRef]*fakeProcess
 	processWatchers map[*watcher]struct{}

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # With default settings: a host that is killed or cut off, the brake, drains under 100,000 requests, and exclusive apps
-# on hosts that are cut off or frozen. Then backups, and the recovery of PostgreSQL. `make proof ONLY=rollouts` has the
-# simulation.
+# on hosts that are cut off or frozen. Then backups, the recovery of PostgreSQL, and the simulations.
 set -euo pipefail
 PATH=$PATH:/usr/sbin
 internal/build/setup.sh images
 go test ./cmd/muster -run='^TestLoss_' -count=1 -v -timeout=1h -parallel=3 -apps.whole
 go test ./cmd/muster -tags=images -run='^TestBackups_|^TestOCI_(PostgreSQL|VolumeBackups)' -count=1 -v -apps.whole
+go test ./internal/simulation -run='^Test(Apps|Exclusive)$' -count=1 -timeout=3h -simulation.seeds=300

@@ -89,6 +89,16 @@ func TestWrites_EachKindOfObject(t *testing.T) {
 			muster.Release{ID: "app-1/1", AppID: "app-1", Number: 1},
 			(*state.Writes).Release, (*state.Writes).ForgetRelease, state.View.ReleaseByID,
 		},
+		"volume record": object[string, muster.VolumeRecord]{
+			"volume/data", "data",
+			muster.VolumeRecord{Name: "data"},
+			(*state.Writes).VolumeRecord, (*state.Writes).ForgetVolumeRecord, state.View.VolumeRecord,
+		},
+		"volume job": object[string, muster.VolumeJob]{
+			"job-1", "job-1",
+			muster.VolumeJob{ID: "job-1"},
+			(*state.Writes).VolumeJob, (*state.Writes).ForgetVolumeJob, state.View.VolumeJob,
+		},
 		"entry": object[string, muster.Entry]{
 			"registration/e", "e",
 			muster.Entry{Key: "e", Owners: []string{muster.ManualOwner}},

@@ -1,0 +1,230 @@
+package registry_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster"
+)
+
+// disks carries out the volume tasks of a farm's nodes. The content of a volume is a text.
+type disks struct {
+	volumes map[muster.NodeUID]map[string]string
+	backups map[string][]muster.VolumeBackup // by volume, newest first
+	content map[string]string                // by id of the backup
+	failure string                           // of all tasks that need the repositories
+	stalled muster.VolumeTaskKind            // tasks of this kind do not end
+}
+
+// work applies the assignments of a node, and completes its report.
+func (d *disks) work(wanted *muster.Assignments, in *muster.ReportInstancesInput) {
+	if d.volumes[in.UID] == nil {
+		d.volumes[in.UID] = map[string]string{}
+	}
+	here, used := d.volumes[in.UID], map[string]bool{}
+	for _, i := range wanted.Instances {
+		for _, m := range i.Volumes {
+			if _, exists := here[m.Name]; i.Desired == muster.WantRunning && !exists {
+				here[m.Name] = "empty"
+			}
+			used[m.Name] = used[m.Name] || i.Desired == muster.WantRunning
+		}
+	}
+	for _, name := range wanted.RemoveVolumes {
+		delete(here, name)
+	}
+	for _, t := range wanted.VolumeTasks {
+		if t.Kind != d.stalled && (t.Kind != muster.RenameTask || !used[t.Volumes[0].As]) {
+			in.VolumeTasks = append(in.VolumeTasks, d.do(t, here))
+		}
+	}
+	in.Volumes = append([]string{}, slices.Sorted(maps.Keys(here))...)
+}
+
+func (d *disks) do(t *muster.VolumeTask, here map[string]string) muster.VolumeTaskResult {
+	result := muster.VolumeTaskResult{Job: t.Job, Kind: t.Kind}
+	if d.failure != "" && t.Kind != muster.RenameTask {
+		result.Failure = d.failure
+		return result
+	}
+	rename := func(from, to string) {
+		if content, exists := here[from]; exists {
+			here[to] = content
+			delete(here, from)
+		}
+	}
+	for _, o := range t.Volumes {
+		switch t.Kind {
+		case muster.RenameTask:
+			rename(o.As, o.KeptAs)
+			rename(o.Temporary, o.As)
+			continue
+		case muster.BackupTask:
+			b := muster.VolumeBackup{ID: fmt.Sprintf("%08x", len(d.content)), At: t.Now}
+			d.backups[o.Name], d.content[b.ID] = append([]muster.VolumeBackup{b}, d.backups[o.Name]...), here[o.Name]
+		case muster.FetchTask:
+			here[o.Temporary] = d.content[d.backups[o.Name][0].ID]
+		}
+		result.Volumes = append(result.Volumes,
+			muster.VolumeResult{Name: o.Name, Backup: d.backups[o.Name][0].ID, Backups: d.backups[o.Name]})
+	}
+	return result
+}
+
+// allVolumes returns the volumes, such as "n1 data: text".
+func (f *farm) allVolumes() (all []string) {
+	for _, n := range f.nodes {
+		for name, content := range f.disks.volumes[n.UID] {
+			name, _, _ = strings.Cut(name, "-2000") // the date of a kept volume
+			all = append(all, fmt.Sprint(n.ID, " ", name, ": ", content))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// withData runs web on n1, with a volume that was backed up and then changed.
+func withData(t *testing.T, test func(*testing.T, *farm)) {
+	inFarm(t, []int{8192, 4096, 2048}, func(t *testing.T, f *farm) {
+		if _, _, err := f.SetVolumeBackupKey(ctx, "", false); err != nil {
+			t.Fatal(err)
+		}
+		in := webApp(1)
+		in.Volumes = []muster.VolumeMount{{Name: "data", Path: "/data"}}
+		f.runs(in)
+		f.disks.volumes[f.nodes[0].UID]["data"] = "saved"
+		f.runs(muster.DeployAppInput{BackupSettings: muster.BackupSettings{BackupEvery: new(time.Hour)}})
+		f.disks.volumes[f.nodes[0].UID]["data"] = "newer"
+		same(t, "the volumes", []string{"n1 data: newer"}, f.allVolumes())
+		test(t, f)
+	})
+}
+
+func (f *farm) lose(k int) {
+	f.silent[f.nodes[k].UID] = true
+	f.pass(35 * time.Second)
+}
+
+func (f *farm) recover(in muster.RecoverAppInput) {
+	f.t.Helper()
+	in.ID = "web"
+	if _, err := f.RecoverApp(ctx, in); err != nil {
+		f.t.Fatal(err)
+	}
+	f.pass(15 * time.Second)
+}
+
+func (f *farm) conditionText() (text string) {
+	for _, c := range f.Seen(ctx).ClusterHealth().Conditions {
+		text += fmt.Sprint(c.Name, " ", c.Reason)
+	}
+	return text
+}
+
+func TestBackups_FollowTheScheduleAndAreVerified(t *testing.T) {
+	withData(t, func(t *testing.T, f *farm) {
+		o := f.View().VolumeRecord("data")
+		if test := o.Verification; len(o.Backups) != 1 || test == nil || !test.Checked || test.Backup != o.Backups[0].ID {
+			t.Fatalf("the record is %+v with %+v", o, test)
+		}
+		f.runs(muster.DeployAppInput{BackupSettings: muster.BackupSettings{BackupEvery: new(10 * time.Minute)}})
+		f.disks.failure = "the target is away"
+		f.pass(10 * time.Minute)
+		same(t, "the conditions", "VOLUME_BACKUP_LATE data: the target is away", f.conditionText())
+		f.disks.failure = ""
+		f.pass(5 * time.Minute)
+		same(t, "the conditions", "", f.conditionText())
+
+		f.disks.backups["data"] = f.disks.backups["data"][1:]
+		if _, _, err := f.VerifyVolumeBackup(ctx, "data"); err != nil {
+			t.Fatal(err)
+		}
+		f.pass(10 * time.Second)
+		same(t, "the conditions", "VOLUME_BACKUP_UNVERIFIED data: backup 00000001 of data is missing or damaged", f.conditionText())
+		same(t, "the volumes", []string{"n1 data: newer"}, f.allVolumes())
+	})
+}
+
+func TestRecoverApp_KeepsTheVolumeOfANodeThatReturns(t *testing.T) {
+	for name, stalled := range map[string]muster.VolumeTaskKind{"afterwards": "", "during the restore": muster.FetchTask} {
+		t.Run(name, func(t *testing.T) {
+			withData(t, func(t *testing.T, f *farm) {
+				f.lose(0)
+				f.disks.stalled = stalled
+				f.recover(muster.RecoverAppInput{})
+				clear(f.silent)
+				f.pass(20 * time.Second)
+				f.disks.stalled = ""
+				f.pass(20 * time.Second)
+				f.is(muster.AppRunning, "")
+				same(t, "the places", []string{"web-1 n2"}, f.places())
+				same(t, "the volumes", []string{"n1 data.kept: newer", "n2 data: saved"}, f.allVolumes())
+			})
+		})
+	}
+}
+
+func TestRecoverApp_AfterAFailureTheOldVolumeCounts(t *testing.T) {
+	withData(t, func(t *testing.T, f *farm) {
+		f.lose(0)
+		f.disks.failure = "damaged"
+		f.recover(muster.RecoverAppInput{})
+		f.is(muster.AppDegraded, "muster app recover web")
+		clear(f.silent)
+		f.pass(30 * time.Second)
+		f.is(muster.AppRunning, "")
+		same(t, "the volumes", []string{"n1 data: newer"}, f.allVolumes())
+	})
+}
+
+func TestRecoverApp_TheSecondNodeIsLostToo(t *testing.T) {
+	withData(t, func(t *testing.T, f *farm) {
+		f.add(1024)
+		f.add(1024) // so that the brake does not hold
+		f.lose(0)
+		f.disks.stalled = muster.RenameTask
+		f.recover(muster.RecoverAppInput{NodeID: new("n2")})
+		f.lose(1)
+		f.disks.stalled = ""
+		f.recover(muster.RecoverAppInput{NodeID: new("n3")})
+		clear(f.silent)
+		f.pass(30 * time.Second)
+		f.is(muster.AppRunning, "")
+		same(t, "the volumes", []string{"n1 data.kept: newer", "n3 data: saved"}, f.allVolumes())
+	})
+}
+
+func TestApp_NeverStartsWithAnEmptyVolumeByItself(t *testing.T) {
+	withData(t, func(t *testing.T, f *farm) {
+		f.silent[f.nodes[0].UID] = true
+		if _, _, err := f.RemoveNode(ctx, "n1"); err != nil {
+			t.Fatal(err)
+		}
+		f.pass(2 * time.Minute)
+		f.is(muster.AppDegraded, "its volume data was on node n1, which has left the cluster")
+		same(t, "the volumes", []string{"n1 data: newer"}, f.allVolumes())
+		f.recover(muster.RecoverAppInput{Empty: true})
+		f.is(muster.AppRunning, "")
+		same(t, "the volumes", []string{"n1 data: newer", "n2 data: empty"}, f.allVolumes())
+	})
+}
+
+func TestRecoverApp_Refusals(t *testing.T) {
+	withData(t, func(t *testing.T, f *farm) {
+		_, err := f.RecoverApp(ctx, muster.RecoverAppInput{ID: "web"})
+		wantCode(t, err, muster.Conflict)
+		f.lose(0)
+		for _, id := range []string{"n2", "n3"} {
+			if _, _, err := f.CordonNode(ctx, id, ""); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, err = f.RecoverApp(ctx, muster.RecoverAppInput{ID: "web"})
+		wantCode(t, err, muster.NoCapacity)
+		same(t, "the places", []string{"web-1 n1"}, f.places())
+	})
+}

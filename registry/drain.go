@@ -55,7 +55,8 @@ func drainSteps(v View, now time.Time) (due []drainStep) {
 		}
 		d := drainStep{node: n}
 		for i := range v.InstancesOn(n.UID) {
-			if i.Reserved && i.Status != muster.Unknown && (!n.Drain.Removes || replicaIn(v, i) != nil) {
+			awaited := !n.Drain.Removes || n.Status == muster.Healthy && replicaIn(v, i) != nil
+			if i.Reserved && i.Status != muster.Unknown && awaited {
 				d.busy = append(d.busy, i)
 			}
 		}

@@ -97,8 +97,8 @@ func (r *Registry) RetireNode(ctx context.Context, id string) (*muster.Node, int
 	return r.changeNode(ctx, id, func(v View, w *Writes, n *muster.Node) (*muster.Node, error) {
 		var stuck []string
 		for _, m := range moves {
-			if m.App != "" && m.Action == muster.MoveStay {
-				stuck = append(stuck, m.Name+": "+m.Reason)
+			if i := v.Instance(m.Instance); i != nil && replicaIn(v, i) != nil && m.Action == muster.MoveStay {
+				stuck = append(stuck, strings.TrimSuffix(m.Name+": "+m.Reason, ": "))
 			}
 		}
 		replicas := func(i *muster.Instance) bool { return i.Reserved && replicaIn(v, i) != nil }

@@ -23,14 +23,16 @@ const (
 	// than maxParts gets larger parts, because S3 accepts at most 10,000.
 	partSize = 16 << 20
 	maxParts = 9000
+	maxPuts  = 8 // at a time; restic's files have about 16 MiB
 )
 
 // bucket is a Target in a bucket of S3 or of an S3-compatible server.
 type bucket struct {
 	client *minio.Client
 	name   string
-	prefix string // empty, or ends with a slash
-	place  string // the configured URL without secrets and parameters
+	prefix string        // empty, or ends with a slash
+	place  string        // the configured URL without secrets and parameters
+	puts   chan struct{} // has an element for each file that Put holds in memory
 }
 
 // openBucket opens s3://BUCKET/PREFIX?endpoint=URL&region=NAME. The endpoint defaults to AWS_ENDPOINT_URL_S3,
@@ -67,7 +69,7 @@ func openBucket(place string) (Target, error) {
 	if err != nil {
 		return nil, muster.Errorf(muster.Invalid, "the endpoint %s cannot be used: %w", server.Host, err)
 	}
-	b := &bucket{client: client, name: at.Host, place: withoutSecrets(place)}
+	b := &bucket{client: client, name: at.Host, place: withoutSecrets(place), puts: make(chan struct{}, maxPuts)}
 	if dir := strings.Trim(path.Clean(at.Path), "/."); dir != "" {
 		b.prefix = dir + "/"
 	}

@@ -134,6 +134,12 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, content io.Re
 	if err := b.signs(); err != nil {
 		return err
 	}
+	select {
+	case b.puts <- struct{}{}:
+		defer func() { <-b.puts }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	// The client stops reading after size bytes, before the content could report that it is damaged.
 	whole := make([]byte, size)
 	if _, err := io.ReadFull(content, whole); err != nil {

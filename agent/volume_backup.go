@@ -14,19 +14,13 @@ import (
 	"github.com/muster-cloud/muster/internal/restic"
 )
 
-const (
-	// hookLimit is the timeout of the commands before and after a backup.
-	hookLimit = time.Hour
-	// lastHookLimit is the timeout of the command after a backup that was interrupted.
-	lastHookLimit = 5 * time.Second
-	// pauseMargin lets the agent end a pause before the supervisor does.
-	pauseMargin = 2 * time.Second
-)
+// pauseMargin lets the agent end a pause before the supervisor does.
+const pauseMargin = 2 * time.Second
 
 // volumeCopy is the backup of one volume in progress.
 type volumeCopy struct {
 	name   string
-	draft  string    // id of the snapshot that was made while writers ran; empty: none
+	parent string    // id of the draft, or else of the last backup; empty: none
 	since  time.Time // when the draft began
 	backup *muster.VolumeBackup
 }
@@ -38,19 +32,25 @@ func (a *Agent) backUp(ctx context.Context, t *volumeTask) error {
 		if err := t.session.Prepare(ctx, o.Name); err != nil {
 			return err
 		}
-		copies = append(copies, &volumeCopy{name: o.Name})
+		list, err := t.session.Snapshots(ctx, o.Name, t.now())
+		if err != nil {
+			return err
+		}
+		c := &volumeCopy{name: o.Name}
+		if copies = append(copies, c); len(list.Backups) > 0 {
+			c.parent = list.Backups[0].ID // restic's own search fails at a damaged snapshot
+		}
 	}
-	err := a.hook(ctx, t, "beforeBackup", t.Policy.Before)
+	after, err := a.beforeBackup(ctx, t)
 	if err == nil {
 		err = a.copyVolumes(ctx, t, copies)
 	}
-	last := ctx
-	if ctx.Err() != nil { // the command may have to undo what the first one has done
-		var cancel context.CancelFunc
-		last, cancel = context.WithTimeout(context.WithoutCancel(ctx), lastHookLimit)
-		defer cancel()
+	failures := []error{err, after()}
+	for _, c := range copies {
+		if err != nil && c.backup != nil { // it may not be from one moment with the others, or with itself
+			failures, c.backup = append(failures, t.session.Forget(ctx, c.name, []string{c.backup.ID})), nil
+		}
 	}
-	failures := []error{err, a.hook(last, t, "afterBackup", t.Policy.After)}
 	for _, c := range copies {
 		failures = append(failures, t.retain(ctx, c))
 	}
@@ -60,35 +60,25 @@ func (a *Agent) backUp(ctx context.Context, t *volumeTask) error {
 	return nil
 }
 
-// hook runs a command of the policy in the task's replica, if there is one.
-func (a *Agent) hook(ctx context.Context, t *volumeTask, name string, command []string) error {
-	if len(command) == 0 || t.Service == "" {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, hookLimit)
-	defer cancel()
-	if err := a.services.RunBeside(ctx, t.Service, command); err != nil {
-		return fmt.Errorf("the app's %s has failed: %w", name, err)
-	}
-	return nil
-}
-
 // copyVolumes makes the snapshots. It first makes drafts while the instances run. Then it pauses these, and reads only
 // the files that have changed since.
 func (a *Agent) copyVolumes(ctx context.Context, t *volumeTask, copies []*volumeCopy) (err error) {
-	if t.Policy.Pause == 0 {
-		return t.snapshot(ctx, copies)
-	}
 	for _, c := range copies {
 		if c.since, err = restic.Settle(filepath.Join(t.dir, c.name)); err != nil {
 			return err
 		}
 		defer func() { _ = restic.MarkChanged(filepath.Join(t.dir, c.name), c.since) }() // for the next backup
-		draft, err := t.session.Backup(ctx, restic.Source{Dir: t.dir, Volume: c.name, At: t.now(), Draft: true})
+	}
+	if t.Policy.Pause == 0 {
+		return t.snapshot(ctx, copies)
+	}
+	for _, c := range copies {
+		from := restic.Source{Dir: t.dir, Volume: c.name, At: t.now(), Parent: c.parent, Draft: true}
+		draft, err := t.session.Backup(ctx, from)
 		if err != nil {
 			return err
 		}
-		c.draft = draft.ID
+		c.parent = draft.ID
 	}
 	return a.whilePaused(ctx, t, copies)
 }
@@ -121,24 +111,12 @@ func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, copies []*volume
 		defer cancel()
 		defer func() { t.result.PausedMs = int(time.Since(began).Milliseconds()) }()
 	}
-	torn := func(cause error) error { // the snapshots may not be from one moment
-		for _, c := range copies {
-			if c.backup != nil {
-				cause, c.backup = errors.Join(cause, t.session.Forget(ctx, c.name, []string{c.backup.ID})), nil
-			}
-		}
-		return cause
-	}
 	for _, machine := range writers {
 		resume, failed := t.host.Pause(limited, machine, t.Policy.Pause+pauseMargin)
 		if failed != nil {
 			return fmt.Errorf("%s cannot be paused: %w; --backup-pause 0s backs up without a pause", machine, failed)
 		}
-		defer func() {
-			if late := resume(); late != nil {
-				err = torn(cmp.Or(err, late))
-			}
-		}()
+		defer func() { err = cmp.Or(err, resume()) }()
 	}
 	for _, c := range copies {
 		if err := restic.MarkChanged(filepath.Join(t.dir, c.name), c.since); err != nil {
@@ -150,7 +128,7 @@ func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, copies []*volume
 	}
 	now, err := a.writers(ctx, t)
 	if slices.ContainsFunc(now, func(machine string) bool { return !slices.Contains(writers, machine) }) {
-		return torn(errors.New("an instance with the volume has started during the backup"))
+		return errors.New("an instance with the volume has started during the backup")
 	}
 	return err
 }
@@ -159,7 +137,13 @@ func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, copies []*volume
 func (t *volumeTask) snapshot(ctx context.Context, copies []*volumeCopy) error {
 	at := t.now()
 	for _, c := range copies {
-		b, err := t.session.Backup(ctx, restic.Source{Dir: t.dir, Volume: c.name, At: at, Parent: c.draft})
+		from := restic.Source{Dir: t.dir, Volume: c.name, At: at, Parent: c.parent, Live: t.Policy.Pause == 0}
+		for _, other := range copies {
+			if other != c {
+				from.With = append(from.With, other.name)
+			}
+		}
+		b, err := t.session.Backup(ctx, from)
 		if err != nil {
 			return err
 		}
@@ -174,7 +158,7 @@ func (t *volumeTask) now() time.Time { return t.Now.Add(time.Since(t.fetched)) }
 // retain deletes the snapshots of a volume that are no longer needed, and adds the others to the result. After a
 // failure, it deletes drafts only along with a backup: their data shortens the next attempt.
 func (t *volumeTask) retain(ctx context.Context, c *volumeCopy) error {
-	backups, drafts, err := t.session.Snapshots(ctx, c.name)
+	list, err := t.session.Snapshots(ctx, c.name, t.now())
 	if err != nil {
 		return err
 	}
@@ -182,15 +166,15 @@ func (t *volumeTask) retain(ctx context.Context, c *volumeCopy) error {
 	if c.backup != nil {
 		made, always = c.backup.ID, append(slices.Clone(always), c.backup.ID)
 	}
-	kept, expired := restic.Retain(backups, t.Policy.Keep, t.Policy.KeepDays, always)
+	kept, expired := restic.Retain(list.Backups, t.Policy.Keep, t.Policy.KeepDays, always)
 	if k := slices.IndexFunc(kept, func(b muster.VolumeBackup) bool { return b.ID == made }); k >= 0 {
 		kept[k].Size = c.backup.Size
 	}
 	t.note(c.name, made, kept)
-	if len(expired) == 0 && (made == "" || len(drafts) == 0) {
+	if len(expired) == 0 && (made == "" || len(list.Drafts) == 0) {
 		return nil
 	}
-	if err := t.session.Forget(ctx, c.name, append(expired, drafts...)); err != nil {
+	if err := t.session.Forget(ctx, c.name, append(expired, list.Drafts...)); err != nil {
 		return fmt.Errorf("old backups could not be deleted: %w", err)
 	}
 	return nil

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -43,6 +41,11 @@ func (a *Agent) runVolumeTasks(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
 	begun, backups := map[taskID]context.CancelFunc{}, make(chan struct{}, 1)
+	backups <- struct{}{}
+	work.Go(func() {
+		a.runOwedCommand(ctx)
+		<-backups
+	})
 	for a.tasksDue.wait(ctx) {
 		a.mu.Lock()
 		tasks, fetched := a.state.desired.VolumeTasks, a.state.fetched
@@ -59,9 +62,10 @@ func (a *Agent) runVolumeTasks(ctx context.Context) error {
 			if begun[id] != nil {
 				continue
 			}
+			task := &volumeTask{VolumeTask: t, fetched: fetched, agentEnds: ctx.Done()}
 			ctx, cancel := context.WithCancel(ctx)
 			begun[id] = cancel
-			work.Go(func() { a.runVolumeTask(ctx, &volumeTask{VolumeTask: t, fetched: fetched}, backups) })
+			work.Go(func() { a.runVolumeTask(ctx, task, backups) })
 		}
 	}
 	return nil
@@ -70,11 +74,12 @@ func (a *Agent) runVolumeTasks(ctx context.Context) error {
 // volumeTask is a task in progress.
 type volumeTask struct {
 	*muster.VolumeTask
-	fetched time.Time // when the server's clock showed Now
-	host    volumeHost
-	dir     string // of the volumes
-	session *restic.Session
-	result  muster.VolumeTaskResult
+	fetched   time.Time // when the server's clock showed Now
+	agentEnds <-chan struct{}
+	host      volumeHost
+	dir       string // of the volumes
+	session   *restic.Session
+	result    muster.VolumeTaskResult
 }
 
 // runVolumeTask runs a task and records its result, unless ctx ends. backups lets one backup run at a time.
@@ -90,19 +95,23 @@ func (a *Agent) runVolumeTask(ctx context.Context, t *volumeTask, backups chan s
 	began := time.Now()
 	t.result = muster.VolumeTaskResult{Job: t.Job, Kind: t.Kind}
 	err := a.doVolumeTask(ctx, t)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if ctx.Err() != nil {
-		return
-	}
 	if err != nil {
 		t.result.Failure = muster.Printable(err.Error(), muster.MaxReasonBytes)
 		a.o.Logger.Warn("a volume task failed", "job", t.Job, "task", t.Kind, "err", err)
 	} else {
 		a.o.Logger.Info("a volume task is done", "job", t.Job, "task", t.Kind, "took", time.Since(began))
 	}
-	a.state.results[taskID{t.Job, t.Kind}] = t.result
-	a.reportDue.raise()
+	a.noteResult(ctx, t)
+}
+
+// noteResult has the result of a task reported, unless the task was cancelled.
+func (a *Agent) noteResult(ctx context.Context, t *volumeTask) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if ctx.Err() == nil {
+		a.state.results[taskID{t.Job, t.Kind}] = t.result
+		a.reportDue.raise()
+	}
 }
 
 func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
@@ -128,12 +137,7 @@ func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 	case muster.BackupTask:
 		return a.backUp(ctx, t)
 	case muster.FetchTask, muster.ListTask:
-		for _, o := range t.Volumes {
-			if err := t.fetch(ctx, o); err != nil {
-				return err
-			}
-		}
-		return nil
+		return t.fetch(ctx)
 	}
 	return errors.New("this agent does not support the task: upgrade it")
 }
@@ -156,50 +160,19 @@ func (t *volumeTask) note(name, used string, backups []muster.VolumeBackup) {
 		muster.VolumeResult{Name: name, Backup: used, Backups: backups[:min(len(backups), muster.MaxListedBackups)]})
 }
 
-// fetch lists the backups of a volume, and for a FetchTask restores one as its temporary volume.
-func (t *volumeTask) fetch(ctx context.Context, o muster.JobVolume) error {
-	backups, _, err := t.session.Snapshots(ctx, o.Name)
-	if err != nil {
-		return err
-	}
-	k := slices.IndexFunc(backups, func(b muster.VolumeBackup) bool { return o.Backup == "" || b.ID == o.Backup })
-	if k < 0 || t.Kind == muster.ListTask {
-		if t.note(o.Name, "", backups); t.Kind == muster.ListTask {
-			return nil
-		}
-		return errors.New("there is no " + missingBackup(o))
-	}
-	defer func() { t.note(o.Name, backups[k].ID, backups) }()
-	// restic creates the volume's directory inside of the target. Both are temporary volumes, so the server has them
-	// deleted if this is interrupted.
-	stage := o.Temporary + "-part"
-	if err := errors.Join(t.host.RemoveVolume(ctx, stage), t.host.RemoveVolume(ctx, o.Temporary)); err != nil {
-		return err
-	}
-	target := filepath.Join(t.dir, stage)
-	if backups[k].Size, err = t.session.Restore(ctx, o.Name, backups[k].ID, target); err != nil {
-		return errors.Join(err, t.host.RemoveVolume(ctx, stage))
-	}
-	return errors.Join(os.Rename(filepath.Join(target, o.Name), filepath.Join(t.dir, o.Temporary)), os.Remove(target))
-}
-
-func missingBackup(o muster.JobVolume) string {
-	if o.Backup == "" {
-		return "backup of the volume " + o.Name
-	}
-	return "backup " + o.Backup + " of the volume " + o.Name + ": see muster volume list-backups " + o.Name
-}
-
-// renameVolumes carries out a RenameTask. It retries until that works, because the volumes must not stay as they are.
+// renameVolumes carries out a RenameTask. It reports each obstacle, and retries until it works.
 func (a *Agent) renameVolumes(ctx context.Context, t *volumeTask) error {
 	away := a.complaint("a volume cannot be renamed yet")
 	for _, o := range t.Volumes {
 		for err := t.rename(ctx, o); err != nil; err = t.rename(ctx, o) {
+			t.result.Failure = muster.Printable(err.Error(), muster.MaxReasonBytes)
+			a.noteResult(ctx, t)
 			if away.log(ctx, err, time.Second); !sleep(ctx, time.Second, nil) {
 				return ctx.Err()
 			}
 		}
 	}
+	t.result.Failure = ""
 	return nil
 }
 

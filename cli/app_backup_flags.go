@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"slices"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -49,6 +50,10 @@ func setCommand(f *pflag.FlagSet, flag string, command *[]string, text string) e
 	words, err := splitWords(text, " \t\n")
 	if err != nil {
 		return usageError("--%s: %w", flag, err)
+	}
+	if split, _ := splitWords(text+" end", " \t\n;&|<>"); !slices.Equal(split, append(slices.Clone(words), "end")) {
+		return usageError("--%s runs without a shell, so ; & | < and > have no effect: use sh -c \"…\", or quote them",
+			flag)
 	}
 	*command = append([]string{}, words...)
 	return nil

@@ -137,7 +137,7 @@ func targetRelease(ctx context.Context, api *client.Client, id muster.AppID) (*c
 	return shownRelease(o, releases), err
 }
 
-// warnOfWaiting says which replicas have no room.
+// warnOfWaiting says which replicas cannot start.
 func (a *app) warnOfWaiting(plan *muster.AppPlan) {
 	var waiting []muster.Placement
 	for _, p := range plan.Placements {
@@ -148,9 +148,9 @@ func (a *app) warnOfWaiting(plan *muster.AppPlan) {
 	switch len(waiting) {
 	case 0:
 	case 1:
-		a.say("%s waits for room: %s", waiting[0].Replica, oneLine(waiting[0].Reason))
+		a.say("%s waits: %s", waiting[0].Replica, oneLine(waiting[0].Reason))
 	default:
-		a.say("%d replicas wait for room: %s", len(waiting), oneLine(waiting[0].Reason))
+		a.say("%d replicas wait: %s", len(waiting), oneLine(waiting[0].Reason))
 	}
 }
 

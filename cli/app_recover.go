@@ -64,8 +64,7 @@ func (a *app) recoverApp(ctx context.Context, in muster.RecoverAppInput, detach 
 	}
 	wait := appWait{api: api, app: recovery.App}
 	if failure != nil {
-		a.say("to try an older backup, see muster volume list-backups VOLUME, and repeat this with --backup ID")
-		return failure
+		return &waitError{failure.Error() + "; if the backup is the cause, choose another one with --backup"}
 	}
 	failure = a.awaitApp(ctx, &wait, waitFlags{wanted: !detach, timeout: recoverPatience})
 	out := map[string]any{"app": wait.app, "jobs": inJSON(jobs)}

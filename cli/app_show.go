@@ -279,9 +279,9 @@ func (a *app) printHistory(w io.Writer, releases []*client.Release) {
 	}
 }
 
-// waitsForRoom reports whether replicas wait for room, and not for a lost volume.
+// waitsForRoom reports whether replicas wait for room, and not for something else, such as a lost volume.
 func waitsForRoom(o *client.App) bool {
-	return o.WaitingReplicas > 0 && !strings.Contains(o.StatusReason, "muster app recover")
+	return o.WaitingReplicas > 0 && strings.Contains(o.StatusReason, " for room: ")
 }
 
 // app explains an app by its status and by the replicas that are not healthy.

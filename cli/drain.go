@@ -32,7 +32,7 @@ func (a *app) nodeDrainCommand() *cobra.Command {
 			"  muster node uncordon web-1   # cancels it",
 		RunE: func(c *cobra.Command, args []string) error {
 			if in.ID = args[0]; plan {
-				return a.planDrain(c.Context(), in.ID)
+				return a.planDrain(c.Context(), in.ID, c.Flags().Changed("deadline"))
 			}
 			if c.Flags().Changed("deadline") {
 				in.Deadline = &deadline
@@ -71,7 +71,7 @@ func (a *app) drain(ctx context.Context, in muster.DrainNodeInput, w waitFlags) 
 	return a.write(n, func(out io.Writer) { a.printNodes(out, []*client.Node{n}) })
 }
 
-func (a *app) planDrain(ctx context.Context, id string) error {
+func (a *app) planDrain(ctx context.Context, id string, hasDeadline bool) error {
 	api, err := a.connect()
 	if err != nil {
 		return err
@@ -91,6 +91,9 @@ func (a *app) planDrain(ctx context.Context, id string) error {
 			t.add(string(m.Instance), m.Name, m.App, string(m.Action), string(m.Node), m.Reason)
 		}
 		t.print(w)
+		if hasDeadline {
+			_, _ = fmt.Fprintln(w, "whatever stays, or has not moved by the deadline, is stopped then")
+		}
 	})
 }
 

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"io"
 	"iter"
 	"path"
@@ -59,6 +60,9 @@ func (a *app) volumeRemoveCommand() *cobra.Command {
 				return err
 			}
 			removed, err := api.RemoveVolume(c.Context(), args[0], given(node))
+			if e, ok := errors.AsType[*muster.Error](err); ok {
+				e.Message = strings.Replace(e.Message, "with nodeId", "with --node", 1)
+			}
 			if err != nil {
 				return err
 			}

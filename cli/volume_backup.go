@@ -11,7 +11,6 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/internal/units"
 )
 
 const aVolume = "the name of a volume"
@@ -140,7 +139,10 @@ func (a *app) listBackups(ctx context.Context, api *client.Client, name string, 
 	if err != nil {
 		return err
 	}
-	if o == nil {
+	if o == nil && scan {
+		return muster.Errorf(muster.NotFound,
+			"the server's --volume-backup-to has no backup of a volume %s", quote(name))
+	} else if o == nil {
 		return muster.Errorf(muster.NotFound, "the server knows no backup of a volume %s: see muster volume "+
 			"list-backups, or search the repository with --scan", quote(name))
 	}
@@ -152,7 +154,7 @@ func (a *app) listBackups(ctx context.Context, api *client.Client, name string, 
 		for _, b := range o.Backups {
 			size := ""
 			if b.Size > 0 {
-				size = units.FormatSize(b.Size)
+				size = fmt.Sprintf("%.1f MiB", float64(b.Size)/(1<<20))
 			}
 			t.add(b.ID, timestamp(b.At), ago(time.Now(), b.At), size)
 		}

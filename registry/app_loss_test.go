@@ -19,6 +19,7 @@ func inFarm(t *testing.T, memory []int, test func(*testing.T, *farm)) {
 // pass lets time go by, in which the nodes that are not silent report each second.
 func (f *farm) pass(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second) {
+		synctest.Wait() // for the registry's timers, which are due at the same moment
 		for range 3 {
 			f.reportAll()
 			synctest.Wait()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster"
 )
@@ -86,7 +87,7 @@ func (p *placer) plan(w *Writes, release *muster.Release, number int, old []*mus
 	r, replaces, settings := p.r, out.Action == muster.ReplaceReplica, p.app.Rollout
 	start := func(v View, w *Writes) error {
 		n, refusal := p.start(v, w, release, number)
-		if out.Reason = refusal; n == nil {
+		if out.Reason = strings.TrimPrefix(refusal, notRoom); n == nil {
 			return errors.New(refusal)
 		}
 		out.Node = n.ID

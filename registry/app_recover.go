@@ -55,8 +55,8 @@ func nothingLost(v View, a *muster.App) error {
 	if isRecovering(v, a) {
 		return muster.Errorf(muster.Conflict, "%s is being recovered already: see muster volume jobs", pathOf(a))
 	}
-	return muster.Errorf(muster.Conflict, "%s has no volume and no replica on a node that is lost; a silent node is "+
-		"UNHEALTHY after some time. To return to a backup, stop the app and run muster volume restore", pathOf(a))
+	return muster.Errorf(muster.Conflict, "no replica or volume of %s is on a node that is UNHEALTHY or gone, so "+
+		"there is nothing to recover. To return to a backup, stop the app and run muster volume restore", pathOf(a))
 }
 
 // lostVolumes returns sets with only their lost volumes in backedUp. Replicas that share a volume are in one set.
@@ -122,7 +122,7 @@ func (r *Registry) recoverVolumes(
 	}
 	placer := r.newPlacer(v, groups[0].app)
 	for _, set := range groups {
-		if err := cmp.Or(checkBackedUp(v, set), r.checkTarget()); err != nil {
+		if err := cmp.Or(checkBackedUp(v, set, in.Backup), r.checkTarget()); err != nil {
 			return nil, err
 		}
 		n, err := placer.recoveryNode(v, set, in.NodeID)
@@ -139,11 +139,13 @@ func (r *Registry) recoverVolumes(
 	return jobs, r.restore(v, w, jobs...)
 }
 
-func checkBackedUp(v View, set volumeSet) error {
+func checkBackedUp(v View, set volumeSet, id string) error {
 	for _, name := range set.backedUp {
 		if o := v.VolumeRecord(name); o == nil || len(o.Backups) == 0 {
 			return muster.Errorf(muster.Conflict, "the server knows no backup of the volume %s: wait for its node, "+
 				"search with muster volume list-backups %[1]s --scan, or start without the data with --empty", name)
+		} else if id != "" && !hasBackup(o, id) {
+			return muster.Errorf(muster.NotFound, "there is no backup %s: see muster volume list-backups %s", id, name)
 		}
 	}
 	return nil

@@ -126,7 +126,10 @@ func (o *observedApp) awaited(v View) string {
 	}
 	for _, r := range o.state.Have {
 		if s := o.services[r.ID]; r.Ending && v.AnyInstance(s.InstanceID).Lease > 0 {
-			return describe(s, "its node is silent, so its lease has to expire")
+			return describe(s, "its node does not confirm its end, so its lease has to expire")
+		} else if r.Ending && o.state.Exclusive && !r.Fenced {
+			return describe(s,
+				"its node has to confirm the removal; if it is off, run muster app recover "+pathOf(o.app))
 		} else if r.Ending {
 			return describe(s, "its node has to confirm the removal")
 		}
@@ -142,8 +145,8 @@ func (o *observedApp) noRoom() string {
 		subject = fmt.Sprintf("%d replicas wait", len(numbers))
 	}
 	text := fmt.Sprintf("%s for room: %s", subject, muster.Printable(o.refusals[numbers[0]], muster.MaxReasonBytes-200))
-	if refusal := o.refusals[numbers[0]]; strings.HasPrefix(refusal, ofVolume) {
-		text = subject + ": " + refusal
+	if reason, ok := strings.CutPrefix(o.refusals[numbers[0]], notRoom); ok {
+		text = subject + ": " + reason
 	}
 	if o.app.Rollout.Unavailable == 0 && o.stopFirstHelps {
 		text += stopFirstAdvice(o.app)
@@ -178,8 +181,11 @@ func notReady(v View, s *muster.Service) string {
 func afterLoss(v View, s *muster.Service) string {
 	a, release := v.App(s.Replica.AppID), v.Release(s.Replica.AppID, s.Replica.Release)
 	switch {
-	case s.Replica.Number == 0 || release.Spec.NodeID != nil:
+	case s.Replica.Number == 0:
 		return ""
+	case release.Spec.NodeID != nil:
+		return fmt.Sprintf(", and the app may run only there. To move it, run muster deploy %s --reset node, and "+
+			"muster app recover %[1]s", pathOf(a))
 	case release.Tied():
 		return ", and has its data. Wait for the node, or run muster app recover " + muster.AppPath(a.Project, a.Name)
 	case v.Holds(muster.Brake):

@@ -63,6 +63,8 @@ func (p *placer) planMove(v View, w *Writes, s *muster.Service, out *muster.Move
 		out.Reason = "its volume is on this node"
 	case release.Tied():
 		out.Reason = "it writes to a directory of this node"
+	case release.Spec.NodeID != nil:
+		out.Reason = "its app may run only on this node; see --reset node of muster deploy"
 	case a.TargetRelease == 0:
 		out.Reason = "its app has no release that works"
 	default:

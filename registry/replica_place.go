@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,6 +14,9 @@ import (
 
 // namedRefusals limits the number of nodes whose reasons the status of an app names.
 const namedRefusals = 5
+
+// notRoom begins the reason of a replica that waits for something else than room.
+const notRoom = "not yet: "
 
 // placer starts the replicas of an app within one commit. A replica goes to a node with the fewest replicas of the app,
 // and among those to the node of its predecessor.
@@ -56,8 +60,8 @@ func (p *placer) start(v View, w *Writes, release *muster.Release, number int) (
 	if err != nil {
 		return nil, err.Error()
 	}
-	if reason := awaitedVolume(v, p.app, i); reason != "" {
-		return nil, reason
+	if reason := cmp.Or(awaitedVolume(v, p.app, i), p.r.formerReplica(v, release, i)); reason != "" {
+		return nil, notRoom + reason
 	}
 	for _, path := range release.OwnVolumes() {
 		if _, err := imageVolume(v, volumeOwner(p.app, number), path); err != nil && number > 0 {
@@ -207,10 +211,6 @@ func (r *Registry) newReplica(
 			return nil, nil, noNode(*launch.NodeID)
 		}
 		i.PinnedNode = n.UID
-	}
-	if (release.KeepsData() || release.Exclusive) && v.Holds(muster.Restored) {
-		return nil, nil, muster.Errorf(muster.Conflict, "the server was restored from a backup, and an UNKNOWN "+
-			"instance may be a replica of the app: see muster cluster health")
 	}
 	if release.OCI == nil {
 		return s, i, nil

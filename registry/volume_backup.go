@@ -111,8 +111,15 @@ func noteResult(v View, w *Writes, j *muster.VolumeJob, result *muster.VolumeTas
 					o.Backup, o.DataAt = b.ID, &b.At
 				}
 			}
+			if test := record.Verification; test != nil && test.Restorable && !hasBackup(record, test.Backup) {
+				record.Verification, record.Verified = nil, ""
+			}
 		})
 	}
+}
+
+func hasBackup(o *muster.VolumeRecord, id string) bool {
+	return slices.ContainsFunc(o.Backups, func(b muster.VolumeBackup) bool { return b.ID == id })
 }
 
 // noteBackup records how a backup has ended.

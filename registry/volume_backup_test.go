@@ -140,10 +140,12 @@ func TestBackups_FollowTheScheduleAndAreVerified(t *testing.T) {
 		same(t, "the conditions", "", f.conditionText())
 
 		f.disks.backups["data"] = f.disks.backups["data"][1:]
-		if _, _, err := f.VerifyVolumeBackup(ctx, "data"); err != nil {
-			t.Fatal(err)
+		for range 2 {
+			if _, _, err := f.VerifyVolumeBackup(ctx, "data"); err != nil {
+				t.Fatal(err)
+			}
+			f.pass(10 * time.Second)
 		}
-		f.pass(10 * time.Second)
 		same(t, "the conditions", "VOLUME_BACKUP_UNVERIFIED data: backup 00000001 of data is missing or damaged", f.conditionText())
 		same(t, "the volumes", []string{"n1 data: newer"}, f.allVolumes())
 	})
@@ -226,5 +228,24 @@ func TestRecoverApp_Refusals(t *testing.T) {
 		_, err = f.RecoverApp(ctx, muster.RecoverAppInput{ID: "web"})
 		wantCode(t, err, muster.NoCapacity)
 		same(t, "the places", []string{"web-1 n1"}, f.places())
+	})
+}
+
+func TestApp_WaitsForAFormerReplicaWithItsVolume(t *testing.T) {
+	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
+		in := webApp(1)
+		in.Volumes = []muster.VolumeMount{{Name: "data", Path: "/data"}}
+		former, _, err := f.LaunchInstance(ctx, muster.LaunchInstanceInput{Name: "web-1", Type: muster.Nano, Image: "minimal", Volumes: in.Volumes})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.deployApp(in)
+		f.pass(time.Minute)
+		f.is(muster.AppDeploying, "muster instance terminate "+string(former.ID))
+		if _, _, err := f.TerminateInstance(ctx, former.ID); err != nil {
+			t.Fatal(err)
+		}
+		f.pass(10 * time.Second)
+		f.is(muster.AppRunning, "")
 	})
 }

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/registry/internal/state"
@@ -39,6 +40,8 @@ func (s Seen) VolumeJobs(page muster.PageInput) (*muster.VolumeJobConnection, er
 	return c, nil
 }
 
+const cancelledBy = "cancelled by "
+
 // CancelVolumeJob fails a job. CONFLICT: it has ended, or is renaming volumes.
 func (r *Registry) CancelVolumeJob(ctx context.Context, id string) (*muster.VolumeJob, int64, error) {
 	return r.orderJob(ctx, muster.CheckID("id", id), func(v View, w *Writes) (*muster.VolumeJob, error) {
@@ -52,7 +55,7 @@ func (r *Registry) CancelVolumeJob(ctx context.Context, id string) (*muster.Volu
 			return nil, muster.Errorf(muster.Conflict, "%s only has to rename volumes, which its node may have done "+
 				"already, so it cannot be cancelled", j.ID)
 		default:
-			return r.endJob(v, w, j.Clone(), "cancelled by "+muster.PrincipalOf(ctx).Name), nil
+			return r.endJob(v, w, j.Clone(), cancelledBy+muster.PrincipalOf(ctx).Name), nil
 		}
 	})
 }
@@ -151,7 +154,9 @@ func (r *Registry) endJob(v View, w *Writes, j *muster.VolumeJob, failure string
 	w.Then(func(v View, w *Writes) error { // after the changes of records that the caller has made
 		switch j.Kind {
 		case muster.BackupJob:
-			noteBackup(v, w, j)
+			if !strings.HasPrefix(failure, cancelledBy) {
+				noteBackup(v, w, j)
+			}
 		case muster.VerifyJob:
 			r.noteVerification(v, w, j)
 		}
@@ -196,8 +201,15 @@ func (r *Registry) applyTaskResults(w *Writes, n *muster.Node, results []muster.
 				return nil
 			}
 			j = j.Clone()
-			if missed := missedBackup(v, j, &result); missed != "" && result.Failure == "" {
-				result.Failure = missed
+			if j.Task == muster.RenameTask && result.Failure != "" { // the node retries
+				if reason := "the node cannot rename yet: " + result.Failure; j.StatusReason != reason {
+					j.StatusReason = reason
+					w.VolumeJob(j, reason)
+				}
+				return nil
+			}
+			if missed := missedBackup(v, j, &result); missed != "" {
+				result.Failure, result.Volumes = missed, nil // the record keeps it, so the next test fails too
 			}
 			noteResult(v, w, j, &result)
 			switch {
@@ -224,4 +236,14 @@ func (r *Registry) RepositoryAccess(ctx context.Context, job, volume string) (wr
 			muster.Redacted(job), muster.Redacted(volume))
 	}
 	return j.Task == muster.BackupTask, ownNode(ctx, j.Node, j.NodeUID)
+}
+
+// CheckNewRepository refuses to create the repository of a volume that has backups. Its place may be a mount point
+// without its file system.
+func (r *Registry) CheckNewRepository(volume string) error {
+	if o := r.View().VolumeRecord(volume); o != nil && len(o.Backups) > 0 {
+		return muster.Errorf(muster.Conflict, "the backups of %s are no longer at the server's --volume-backup-to: is "+
+			"it mounted? To begin without them, run muster volume list-backups %[1]s --scan", volume)
+	}
+	return nil
 }

@@ -58,8 +58,8 @@ func (r *Registry) SetVolumeBackupKey(ctx context.Context, key string, replace b
 	defer r.volumeKey.changing.Unlock()
 	revision, err := r.mutate(ctx, func(View, *Writes) error { // first, so that there is no change without an audit
 		if have := r.volumeKey.get(); have != "" && have != key && !replace {
-			return muster.Errorf(muster.Conflict, "there is a key already, and only it opens the existing backups: "+
-				"see muster volume key show, or use --replace")
+			return muster.Errorf(muster.Conflict, "there is a key already, which its backups need: save it with "+
+				"muster volume key show, and then use --replace")
 		}
 		return nil
 	})

@@ -162,18 +162,15 @@ func holds(v View, n *muster.Node, name string) bool {
 	return n != nil && n.HasVolume(name) && !isSetAside(v, n.UID, name)
 }
 
-// ofVolume begins the reasons of awaitedVolume.
-const ofVolume = "its volume "
-
 // awaitedVolume returns why a new replica cannot have one of its volumes on any node, or "".
 func awaitedVolume(v View, a *muster.App, i *muster.Instance) string {
 	for _, name := range volumeNames(i.Volumes) {
 		if j := restoreOf(v, name); j != nil {
-			return fmt.Sprintf("%s%s is being restored on %s (%s)", ofVolume, name, j.Node, j.ID)
+			return fmt.Sprintf("its volume %s is being restored on %s (%s)", name, j.Node, j.ID)
 		}
 		if where := whereLost(v, name); where != "" {
-			return fmt.Sprintf("%s%s %s. To continue from a backup, run muster app recover %s",
-				ofVolume, name, where, pathOf(a))
+			return fmt.Sprintf("its volume %s %s. To continue from a backup, run muster app recover %s",
+				name, where, pathOf(a))
 		}
 	}
 	return ""

@@ -73,6 +73,8 @@ func (r *Registry) tendJob(ctx context.Context, seen *muster.VolumeJob) {
 			}
 		case n == nil:
 			r.endJob(v, w, j.Clone(), "its node is gone")
+		case j.Kind == muster.SetAsideJob && (n.Status == muster.Removed || n.Forgotten):
+			r.followNode(v, w, j, n)
 		case j.Task == muster.RenameTask: // the node may have done it, so it waits for the node
 		case n.Status != muster.Healthy:
 			r.endJob(v, w, j.Clone(), "its node "+string(n.ID)+" is "+string(n.Status))

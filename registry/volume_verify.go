@@ -138,7 +138,7 @@ func missedBackup(v View, j *muster.VolumeJob, result *muster.VolumeTaskResult) 
 			continue
 		}
 		newest := o.Backups[0]
-		if !slices.ContainsFunc(found.Backups, func(b muster.VolumeBackup) bool { return !b.At.Before(newest.At) }) {
+		if !slices.ContainsFunc(found.Backups, func(b muster.VolumeBackup) bool { return b.ID == newest.ID }) {
 			return fmt.Sprintf("backup %s of %s is missing or damaged", newest.ID, found.Name)
 		}
 	}
@@ -183,6 +183,9 @@ func (r *Registry) noteVerification(v View, w *Writes, j *muster.VolumeJob) {
 	if s := v.Service(j.Service); s != nil {
 		r.removeService(v, w, s, "the verification has ended")
 	}
+	if strings.HasPrefix(j.StatusReason, cancelledBy) && verifiedBefore(v, j) {
+		return
+	}
 	for _, o := range j.Volumes {
 		test := &muster.Verification{
 			Restorable: j.Status == muster.JobSucceeded, Backup: o.Backup, DataAt: o.DataAt, At: *j.EndedAt,
@@ -195,4 +198,11 @@ func (r *Registry) noteVerification(v View, w *Writes, j *muster.VolumeJob) {
 			}
 		})
 	}
+}
+
+// verifiedBefore reports whether a job's first volume has the result of an earlier verification. Without one, the
+// schedule would repeat a cancelled job at once.
+func verifiedBefore(v View, j *muster.VolumeJob) bool {
+	o := v.VolumeRecord(j.Volumes[0].Name)
+	return o != nil && o.Verification != nil
 }

@@ -94,6 +94,9 @@ func (s *Server) serveRepository(w http.ResponseWriter, r *http.Request, control
 }
 
 func (s *Server) createRepository(ctx context.Context, volume string) error {
+	if err := s.registry.CheckNewRepository(volume); err != nil {
+		return err
+	}
 	for _, kind := range []string{"data", "index", "keys", "locks", "snapshots"} {
 		if err := s.repositories.MakeDir(ctx, path.Join(volume, kind)); err != nil {
 			return err

@@ -43,7 +43,7 @@ func (m *Manager) RunBeside(ctx context.Context, id muster.ServiceID, command []
 			text = strings.ReplaceAll(text, value, "$"+name)
 		}
 	}
-	return fmt.Errorf("it %s: %s", exit, strings.TrimSpace(muster.Storable(text, 300)))
+	return errors.New(strings.TrimSuffix(exit.String()+": "+strings.TrimSpace(muster.Storable(text, 300)), ": "))
 }
 
 // lastBytes retains the last 64 KiB that were written to it.

@@ -133,7 +133,7 @@ func TestOCI_PostgreSQLIsRecovered(t *testing.T) {
 	if test := d.record().Verification; !test.Checked {
 		t.Errorf("the verification is %+v", test)
 	}
-	d.fails("has no volume and no replica on a node that is lost", "app", "recover", "db")
+	d.fails("there is nothing to recover", "app", "recover", "db")
 
 	lost, old := d.host(), d.replicas("db")[0]
 	mend := d.cut(lost) // the database runs on there

@@ -91,6 +91,7 @@ func TestBackups_OfAVolume(t *testing.T) {
 	s := newBackupSite(t, 1)
 	s.deployNotes("--before-backup", `sh -c "echo $TOKEN >/data/dump; cat /data/fault && exit 3; :"`,
 		"--after-backup", "mv /data/dump /data/cleaned", "--backup-keep", "2", "--backup-keep-days", "0")
+	s.fails("without a shell", "deploy", "notes", "--before-backup", "dump >/data/dump")
 	s.fails("muster volume key create", "volume", "backup", "notes")
 	s.key = s.createKey()
 	s.fails("there is a key already", "volume", "key", "create")
@@ -134,13 +135,17 @@ func TestBackups_OfAVolume(t *testing.T) {
 // troubles lets backups fail in each way, and then makes one.
 func (s *backupSite) troubles() {
 	s.in("notes", "echo a-secret-value is wrong >/data/fault; rm -f /data/cleaned")
-	s.fails("beforeBackup has failed: it exited with status 3: $TOKEN is wrong", "volume", "backup", "notes")
+	s.fails("beforeBackup has failed: exited with status 3: $TOKEN is wrong", "volume", "backup", "notes")
 	s.in("notes", "rm /data/fault /data/cleaned") // afterBackup has run
 
 	s.in("notes", "head -c 30000000 /dev/urandom >/data/large")
 	s.fails("is full", "volume", "backup", "notes")
 	s.in("notes", "rm /data/large")
 
+	command(s.t, "mv", s.target+"/notes", s.target+"/unmounted")
+	s.fails("is it mounted?", "volume", "backup", "notes")
+	s.fails("that the place is mounted", "volume", "restore", "notes", "--as", "copy")
+	command(s.t, "mv", s.target+"/unmounted", s.target+"/notes")
 	if isWhole() { // it is retried for 20 s
 		command(s.t, "mv", s.target, s.target+".away")
 		s.fails("mount its file system", "volume", "backup", "notes")
@@ -217,4 +222,69 @@ func TestBackups_UnderSystemd(t *testing.T) {
 	if after := s.replicas("notes")[0]; after.ID != before.ID || *after.PID != *before.PID {
 		t.Errorf("the replica %+v has become %+v", before, after)
 	}
+}
+
+// TestBackups_TheNextAgentRunsTheCommandAfter kills an agent between the two commands, until the job has failed.
+func TestBackups_TheNextAgentRunsTheCommandAfter(t *testing.T) {
+	t.Parallel()
+	s := newBackupSite(t, 1, shortLoss.flags()...)
+	s.deployNotes("--before-backup", `sh -c "touch /data/locked; sleep 600"`, "--after-backup", "rm /data/locked")
+	s.createKey()
+	s.mustCLI("volume", "backup", "notes", "--detach")
+	l := s.light[0]
+	locked := func() bool { _, err := os.Stat(l.state + "/volumes/notes/locked"); return err == nil }
+	until(t, "the first command has run", locked)
+	_ = l.agent.Process.Kill()
+	_ = l.agent.Wait()
+	s.prints("BACKUP FAILED", "volume", "jobs")
+	l.start(t, "muster")
+	until(t, "the second command has run", func() bool { return !locked() })
+}
+
+// TestBackups_ARemovedNodeJoinsAgain lets a machine return as a new node, after its app was recovered.
+func TestBackups_ARemovedNodeJoinsAgain(t *testing.T) {
+	t.Parallel()
+	s := newBackupSite(t, 2)
+	s.deployNotes()
+	s.createKey()
+	s.backUp("notes")
+	old := s.replicas("notes")[0]
+	l := s.hostOf(old.Node.ID).(*lightNode)
+	l.stop()
+	s.mustCLI("node", "remove", l.id(), "--force")
+	kept := regexp.MustCompile(`kept as (\S+)`).FindStringSubmatch(s.mustCLI("app", "recover", "notes"))
+	s.mustCLI("node", "forget", l.id())
+	l.join = s.invite()
+	l.start(t, "muster")
+	s.prints(kept[1]+" "+l.id(), "volume", "list")
+	if isAlive(*old.PID) {
+		t.Error("the old replica runs on")
+	}
+	s.backUp("notes")
+}
+
+// TestBackups_OfBusyVolumes backs up two volumes: one in which files come and go and that has a mount inside, and one
+// that is a file system.
+func TestBackups_OfBusyVolumes(t *testing.T) {
+	t.Parallel()
+	s := newBackupSite(t, 1)
+	volumes := s.light[0].state + "/volumes/"
+	for _, dir := range []string{"notes/wal", "disk"} {
+		command(t, "mkdir", "-p", volumes+dir)
+		command(t, "mount", "-t", "tmpfs", "none", volumes+dir)
+		defer command(t, "umount", "--lazy", volumes+dir)
+	}
+	s.key = s.createKey()
+	s.mustCLI("deploy", "notes", "--volume", "notes:/data", "--volume", "disk:/disk", "--user", "0", "--type", "NANO",
+		"--stable-for", "0s", "--wait", "--", "sh", "-c",
+		"cd /data; echo precious >wal/segment; while :; do for k in $(seq 300); do echo x >f$k; done; rm f*; done")
+	s.backUp("notes")
+	s.mustCLI("deploy", "notes", "--backup-pause", "0s")
+	s.backUp("notes")
+	if got := s.restic("dump", s.backUp("notes"), "/notes/wal/segment"); got != "precious\n" {
+		t.Errorf("the backup has %q of the mount inside", got)
+	}
+	s.prints("disk: restorable", "volume", "verify", "notes")
+	s.mustCLI("app", "stop", "notes", "--wait")
+	s.fails("is a separate file system", "volume", "restore", "disk")
 }

@@ -72,3 +72,20 @@ func TestMarkChanged_RenewsOnlyTheCtimeOfChangedFiles(t *testing.T) {
 		t.Error("a file that has not changed was marked")
 	}
 }
+
+func TestNewest_SkipsTheHalfOfAnInterruptedJob(t *testing.T) {
+	now := time.Now()
+	backup := func(id string, age time.Duration) muster.VolumeBackup {
+		return muster.VolumeBackup{ID: id, At: now.Add(-age)}
+	}
+	data := []muster.VolumeBackup{backup("future", -time.Hour), backup("whole", 2*time.Hour), backup("half", time.Hour)}
+	restic.NewestFirst(data, now)
+	lists := map[string]restic.List{"data": {Backups: data, With: map[string][]string{"half": {"log"}, "whole": {"log"}}}}
+	if got := data[restic.Newest(lists, "data")].ID; got != "half" {
+		t.Errorf("alone, the newest is %s", got)
+	}
+	lists["log"] = restic.List{Backups: []muster.VolumeBackup{backup("log", 2*time.Hour)}}
+	if got := data[restic.Newest(lists, "data")].ID; got != "whole" {
+		t.Errorf("with its log, the newest is %s", got)
+	}
+}

@@ -9,8 +9,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -33,6 +33,7 @@ type run struct {
 	volume string
 	args   []string
 	dir    string    // the directory of the volumes, if restic reads the volume; empty otherwise
+	live   bool      // files may change meanwhile
 	out    io.Writer // nil: the output is dropped
 }
 
@@ -43,7 +44,7 @@ func (s *Session) run(ctx context.Context, r run) error {
 	s.mu.Lock()
 	s.abort, s.failure = abort, nil
 	s.mu.Unlock()
-	complaints := &complaints{}
+	complaints := &complaints{dir: r.dir, since: time.Now().Add(-time.Second)}
 	cmd := exec.CommandContext(ctx, program, append([]string{"--cache-dir", s.cache}, r.args...)...)
 	cmd.Env = []string{
 		"RESTIC_REPOSITORY=rest:" + s.url + "/" + r.volume + "/", "RESTIC_PASSWORD=" + s.key, "TZ=UTC",
@@ -69,7 +70,7 @@ func (s *Session) run(ctx context.Context, r run) error {
 		return context.Cause(ctx)
 	case !ran:
 		return fmt.Errorf("run restic: %w", err)
-	case exit.ExitCode() == incomplete && complaints.vanished > 0 && complaints.others == 0:
+	case exit.ExitCode() == incomplete && r.live && complaints.vanished > 0 && complaints.others == 0:
 		return nil // files were deleted while it ran
 	case s.failure != nil:
 		return s.failure
@@ -86,52 +87,16 @@ func confine(volume string) error {
 		err = unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, "")
 	}
 	if err == nil {
-		err = unix.Mount(volume, volume, "", unix.MS_BIND, "")
+		err = unix.Mount(volume, volume, "", unix.MS_BIND|unix.MS_REC, "")
 	}
-	if err == nil {
+	all := &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY | unix.MOUNT_ATTR_NODEV | unix.MOUNT_ATTR_NOSYMFOLLOW}
+	if err == nil && unix.MountSetattr(unix.AT_FDCWD, volume, unix.AT_RECURSIVE, all) != nil { // since Linux 5.14
 		err = unix.Mount("", volume, "", flags, "")
 	}
 	if err != nil {
 		return &os.PathError{Op: "mount", Path: volume, Err: err}
 	}
 	return nil
-}
-
-// complaints sums up what restic writes to its standard error.
-type complaints struct {
-	vanished, others int // files that it could not read
-	first, last      string
-	wrongKey, full   bool
-}
-
-func (c *complaints) add(line string) {
-	isFile := strings.Contains(line, `"message_type":"error"`)
-	switch {
-	case isFile && (strings.Contains(line, `"Err":2}`) || strings.Contains(line, "no such file or directory")):
-		c.vanished++
-		return
-	case isFile:
-		c.others++
-	}
-	c.wrongKey = c.wrongKey || strings.Contains(line, "wrong password")
-	c.full = c.full || strings.Contains(line, "no space left on device")
-	if line = strings.TrimSpace(line); line != "" && c.first == "" {
-		c.first = line
-	} else if strings.HasPrefix(line, "Fatal") {
-		c.last = line
-	}
-}
-
-func (c *complaints) explain(r run, exit error, url string) error {
-	switch {
-	case c.wrongKey:
-		return fmt.Errorf("the server's key does not open the backups of %s: give it the key that they were made "+
-			"with, by muster volume key import --replace", r.volume)
-	case c.full:
-		return errors.New("the disk of the node is full")
-	}
-	text := strings.ReplaceAll(fmt.Sprintf("%.300s %.200s", c.first, c.last), url, "")
-	return fmt.Errorf("restic %s has failed (%w): %s", r.args[0], exit, strings.TrimSpace(text))
 }
 
 // lines passes each line that is written to it to a function, without the part beyond 64 KiB.

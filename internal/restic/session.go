@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -45,7 +46,8 @@ func Open(transport Transport, job, key string) (*Session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for restic: %w", err)
 	}
-	cache, err := os.MkdirTemp("", "muster-restic-")
+	removeLeftCaches()
+	cache, err := os.MkdirTemp("", fmt.Sprint(cachePrefix, os.Getpid(), "-"))
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
@@ -55,6 +57,20 @@ func Open(transport Transport, job, key string) (*Session, error) {
 	s.server = &http.Server{Handler: http.StripPrefix(secret+"/", s), ReadHeaderTimeout: time.Minute}
 	s.serving.Go(func() { _ = s.server.Serve(listener) })
 	return s, nil
+}
+
+// cachePrefix begins the names of cache directories. The process id follows.
+const cachePrefix = "muster-restic-"
+
+// removeLeftCaches deletes the caches of agents that were killed.
+func removeLeftCaches() {
+	dirs, _ := filepath.Glob(filepath.Join(os.TempDir(), cachePrefix+"*"))
+	for _, dir := range dirs {
+		pid, _, _ := strings.Cut(strings.TrimPrefix(filepath.Base(dir), cachePrefix), "-")
+		if _, err := os.Stat("/proc/" + pid); errors.Is(err, os.ErrNotExist) {
+			_ = os.RemoveAll(dir)
+		}
+	}
 }
 
 // Close ends the session and deletes its cache.

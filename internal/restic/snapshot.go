@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -21,9 +20,13 @@ import (
 const (
 	tagBackup = "muster"
 	tagDraft  = "muster-draft"
+	tagWith   = "muster-with:" // and the name of a volume
 )
 
 const idDigits = 8
+
+// ErrNoRepository is the error for a volume without a repository.
+var ErrNoRepository = errors.New("the server's --volume-backup-to has no repository")
 
 // Prepare creates the repository of a volume unless it exists, and deletes the locks of interrupted jobs.
 func (s *Session) Prepare(ctx context.Context, volume string) error {
@@ -64,45 +67,15 @@ func (s *Session) clear(ctx context.Context, volume, kind string) error {
 	return err
 }
 
-// Snapshots returns the backups of a volume, newest first, and the ids of its drafts. Without a repository, there are
-// none.
-func (s *Session) Snapshots(
-	ctx context.Context, volume string,
-) (backups []muster.VolumeBackup, drafts []string, err error) {
-	if config, err := s.ask(ctx, http.MethodGet, volume, "config"); config == nil {
-		return nil, nil, err
-	}
-	var out bytes.Buffer
-	args := []string{"snapshots", "--json", "--no-lock"}
-	if err := s.run(ctx, run{volume: volume, args: args, out: &out}); err != nil {
-		return nil, nil, err
-	}
-	var all []struct {
-		ID   string
-		Time time.Time
-		Tags []string
-	}
-	if err := json.Unmarshal(out.Bytes(), &all); err != nil {
-		return nil, nil, fmt.Errorf("read restic's list of snapshots: %w", err)
-	}
-	for _, one := range all {
-		if id := one.ID[:min(len(one.ID), idDigits)]; slices.Contains(one.Tags, tagBackup) {
-			backups = append(backups, muster.VolumeBackup{ID: id, At: one.Time.UTC()})
-		} else if slices.Contains(one.Tags, tagDraft) {
-			drafts = append(drafts, id)
-		}
-	}
-	slices.SortStableFunc(backups, func(a, b muster.VolumeBackup) int { return b.At.Compare(a.At) })
-	return backups, drafts, nil
-}
-
 // Source describes a snapshot to make.
 type Source struct {
 	Dir    string // of the volumes
 	Volume string
 	At     time.Time
-	Draft  bool   // it is never restored, and only makes the next snapshot fast
-	Parent string // id of a snapshot whose unchanged files are not read again; empty: the newest
+	Live   bool     // writers run, so files that vanish are no error
+	Draft  bool     // it is never restored, and only makes the next snapshot fast
+	Parent string   // id of a snapshot whose unchanged files are not read again; empty: the newest
+	With   []string // the other volumes that are backed up at the same moment
 }
 
 // Backup makes a snapshot of a volume.
@@ -116,6 +89,9 @@ func (s *Session) Backup(ctx context.Context, from Source) (b muster.VolumeBacku
 	if from.Parent != "" {
 		args = append(args, "--parent", from.Parent)
 	}
+	for _, other := range from.With {
+		args = append(args, "--tag", tagWith+other)
+	}
 	out := &lines{each: func(line string) {
 		var summary struct {
 			ID   string `json:"snapshot_id"`
@@ -125,8 +101,11 @@ func (s *Session) Backup(ctx context.Context, from Source) (b muster.VolumeBacku
 			b.ID, b.Size = summary.ID[:idDigits], summary.Size
 		}
 	}}
-	err = s.run(ctx, run{volume: from.Volume, args: append(args, "--", from.Volume), dir: from.Dir, out: out})
-	if err != nil && b.ID != "" { // it lacks files
+	args = append(args, "--", from.Volume)
+	err = s.run(ctx, run{volume: from.Volume, args: args, dir: from.Dir, live: from.Live, out: out})
+	if from.Draft && b.ID != "" {
+		return b, nil // the next snapshot reads what it lacks
+	} else if err != nil && b.ID != "" { // it lacks files
 		err = errors.Join(err, s.Forget(ctx, from.Volume, []string{b.ID}))
 	} else if err == nil && b.ID == "" {
 		err = errors.New("restic has not named the snapshot that it made")
@@ -164,32 +143,17 @@ func (s *Session) Restore(ctx context.Context, volume, id, target string) (size 
 		return stats.Size, err
 	}
 	if free := int64(disk.Bavail) * disk.Bsize; free < stats.Size+spareRoom {
-		return stats.Size, fmt.Errorf("the node has %d MiB free, but backup %s of %s needs %d MiB and %d to spare",
-			free>>20, id, volume, stats.Size>>20+1, spareRoom>>20)
+		return stats.Size, fmt.Errorf("the node has %d MiB free, but backup %s of %s needs %d MiB, and %d MiB must "+
+			"stay free: make room there", free>>20, id, volume, stats.Size>>20+1, spareRoom>>20)
 	}
 	args = []string{"restore", "--no-lock", "--target", target, id}
+	out.Reset()
+	help := run{volume: volume, args: []string{"restore", "--help"}, out: &out}
+	if s.run(ctx, help) == nil && bytes.Contains(out.Bytes(), []byte("--sparse")) { // since restic 0.15
+		args = append(args, "--sparse")
+	}
 	if err := s.run(ctx, run{volume: volume, args: args}); err != nil {
 		return stats.Size, fmt.Errorf("backup %s of %s cannot be restored: %w", id, volume, err)
 	}
 	return stats.Size, syncFS(target)
-}
-
-// Retain divides backups, which are sorted newest first. It keeps the newest ones, the last one of each of the newest
-// days in UTC that have one, and those with the ids in always.
-func Retain(
-	backups []muster.VolumeBackup, newest, days int, always []string,
-) (kept []muster.VolumeBackup, expired []string) {
-	day := ""
-	for k, b := range backups {
-		lastOfDay := b.At.UTC().Format(time.DateOnly) != day
-		if day = b.At.UTC().Format(time.DateOnly); lastOfDay {
-			days--
-		}
-		if k < newest || lastOfDay && days >= 0 || slices.Contains(always, b.ID) {
-			kept = append(kept, b)
-		} else {
-			expired = append(expired, b.ID)
-		}
-	}
-	return kept, expired
 }

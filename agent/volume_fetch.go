@@ -1,0 +1,79 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/internal/restic"
+)
+
+// fetch lists the backups of the volumes, and for a FetchTask restores one of each as its temporary volume.
+func (t *volumeTask) fetch(ctx context.Context) error {
+	lists := map[string]restic.List{}
+	for _, o := range t.Volumes {
+		list, err := t.session.Snapshots(ctx, o.Name, t.now())
+		if missing := errors.Is(err, restic.ErrNoRepository); missing && t.Kind == muster.FetchTask {
+			return fmt.Errorf("%w %s: check the name, and that the place is mounted", err, o.Name)
+		} else if err != nil && !missing {
+			return err
+		}
+		if lists[o.Name] = list; o.As != "" && isMountPoint(filepath.Join(t.dir, o.As)) {
+			return fmt.Errorf("the volume %s is a separate file system, which a restore cannot replace: restore it "+
+				"with --as and copy the files, or choose another node", o.As)
+		}
+	}
+	for _, o := range t.Volumes {
+		backups, k := lists[o.Name].Backups, restic.Newest(lists, o.Name)
+		if o.Backup != "" {
+			k = slices.IndexFunc(backups, func(b muster.VolumeBackup) bool { return b.ID == o.Backup })
+		}
+		var err error
+		switch {
+		case t.Kind == muster.ListTask:
+			t.note(o.Name, "", backups)
+		case k < 0:
+			t.note(o.Name, "", backups)
+			err = fmt.Errorf("the volume %s has no such backup: see muster volume list-backups %[1]s", o.Name)
+		default:
+			err = t.download(ctx, o, &backups[k])
+			t.note(o.Name, backups[k].ID, backups)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// download restores a backup as the temporary volume, and sets its size.
+func (t *volumeTask) download(ctx context.Context, o muster.JobVolume, b *muster.VolumeBackup) (err error) {
+	// restic creates the volume's directory inside of the target. Both are temporary volumes, so the server has them
+	// deleted if this is interrupted.
+	stage := o.Temporary + "-part"
+	if err := errors.Join(t.host.RemoveVolume(ctx, stage), t.host.RemoveVolume(ctx, o.Temporary)); err != nil {
+		return err
+	}
+	target := filepath.Join(t.dir, stage)
+	if b.Size, err = t.session.Restore(ctx, o.Name, b.ID, target); err != nil {
+		return errors.Join(err, t.host.RemoveVolume(ctx, stage))
+	}
+	if err := os.Rename(filepath.Join(target, o.Name), filepath.Join(t.dir, o.Temporary)); err != nil {
+		return err
+	}
+	// If a power failure undid the rename, the next task would take the volume for installed.
+	return errors.Join(os.Remove(target), replace.SyncDir(t.dir))
+}
+
+func isMountPoint(path string) bool {
+	var stat unix.Statx_t
+	err := unix.Statx(unix.AT_FDCWD, path, unix.AT_SYMLINK_NOFOLLOW, 0, &stat)
+	return err == nil && stat.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
+}

@@ -154,8 +154,16 @@ func keepsPort(v View, home *muster.Node, i *muster.Instance, s *muster.Service)
 	if home == nil || home.Status != muster.Healthy || !home.Schedulable || !home.Labels.Matches(i.NodeSelector) {
 		return false
 	}
-	holder := v.PortHolder(home.UID, *s.Publish)
-	return holder != nil && state.SharePort(holder, s)
+	if holder := v.PortHolder(home.UID, *s.Publish); holder != nil {
+		return state.SharePort(holder, s)
+	}
+	for old := range v.InstancesOn(home.UID) { // a predecessor gives up its port before its room
+		if was := replicaIn(v, old); old.Reserved && was != nil && was.Publish != nil &&
+			was.SharedPort() == s.SharedPort() && was.Publish.Port == s.Publish.Port {
+			return true
+		}
+	}
+	return false
 }
 
 // choose asks the scheduler for nodes with more and more replicas of the app, each time for the replica's home first.

@@ -156,7 +156,7 @@ func (t *volumeTask) snapshot(ctx context.Context, copies []*volumeCopy) error {
 func (t *volumeTask) now() time.Time { return t.Now.Add(time.Since(t.fetched)) }
 
 // retain deletes the snapshots of a volume that are no longer needed, and adds the others to the result. After a
-// failure, it deletes drafts only along with a backup: their data shortens the next attempt.
+// failure, it keeps the new draft, whose data shortens the next attempt.
 func (t *volumeTask) retain(ctx context.Context, c *volumeCopy) error {
 	list, err := t.session.Snapshots(ctx, c.name, t.now())
 	if err != nil {
@@ -171,10 +171,15 @@ func (t *volumeTask) retain(ctx context.Context, c *volumeCopy) error {
 		kept[k].Size = c.backup.Size
 	}
 	t.note(c.name, made, kept)
-	if len(expired) == 0 && (made == "" || len(list.Drafts) == 0) {
+	for _, id := range list.Drafts {
+		if made != "" || id != c.parent {
+			expired = append(expired, id)
+		}
+	}
+	if len(expired) == 0 {
 		return nil
 	}
-	if err := t.session.Forget(ctx, c.name, append(expired, list.Drafts...)); err != nil {
+	if err := t.session.Forget(ctx, c.name, expired); err != nil {
 		return fmt.Errorf("old backups could not be deleted: %w", err)
 	}
 	return nil

@@ -90,7 +90,7 @@ type Instance struct {
 }
 
 // LeaseExpired is the reason of an instance that was stopped because its lease was not renewed.
-const LeaseExpired = "its lease expired: its node could not reach the server"
+const LeaseExpired = "the server has not renewed the lease that it holds as a replica of an exclusive app"
 
 // TableName returns the name of the database table.
 func (Instance) TableName() string { return "instances" }

@@ -28,6 +28,7 @@ type volumeCopy struct {
 // backUp carries out a BackupTask.
 func (a *Agent) backUp(ctx context.Context, t *volumeTask) error {
 	var copies []*volumeCopy
+	var damage error // fails the job after the backup, so that an operator sees it
 	for _, o := range t.Volumes {
 		if err := t.session.Prepare(ctx, o.Name); err != nil {
 			return err
@@ -36,16 +37,22 @@ func (a *Agent) backUp(ctx context.Context, t *volumeTask) error {
 		if err != nil {
 			return err
 		}
+		if ids, err := t.session.DeleteDamaged(ctx, o.Name, list); err != nil {
+			return err
+		} else if len(ids) > 0 {
+			damage = fmt.Errorf("the backups %v of %s were damaged, and have been deleted: check the disk of the "+
+				"target, and run muster volume verify %[2]s", ids, o.Name)
+		}
 		c := &volumeCopy{name: o.Name}
 		if copies = append(copies, c); len(list.Backups) > 0 {
-			c.parent = list.Backups[0].ID // restic's own search fails at a damaged snapshot
+			c.parent = list.Backups[0].ID // restic's own choice depends on the path, and on the clock
 		}
 	}
 	after, err := a.beforeBackup(ctx, t)
 	if err == nil {
 		err = a.copyVolumes(ctx, t, copies)
 	}
-	failures := []error{err, after()}
+	failures := []error{err, after(), damage}
 	for _, c := range copies {
 		if err != nil && c.backup != nil { // it may not be from one moment with the others, or with itself
 			failures, c.backup = append(failures, t.session.Forget(ctx, c.name, []string{c.backup.ID})), nil

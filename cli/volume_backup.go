@@ -146,6 +146,10 @@ func (a *app) listBackups(ctx context.Context, api *client.Client, name string, 
 		return muster.Errorf(muster.NotFound, "the server knows no backup of a volume %s: see muster volume "+
 			"list-backups, or search the repository with --scan", quote(name))
 	}
+	if scan && len(o.Backups) == 0 {
+		a.say("the server's --volume-backup-to has no backup of %s; if it is not mounted, mount it and scan again",
+			name)
+	}
 	return a.write(inJSON(o), func(w io.Writer) {
 		fields(w, a.painter(), "volume", o.Name, "app", o.App, "every", interval(o.Every), "last failure", o.Failure,
 			"verified", verificationText(o.Verification), "kept copies", keptText(o))

@@ -206,6 +206,10 @@ func (r *Registry) begin(v View, w *Writes, i *muster.Instance, reason string) (
 		return nil, muster.Errorf(muster.Conflict,
 			"instance %s was never placed on a node: terminate it and launch a new one", i.ID)
 	}
+	if i.StatusReason == muster.LeaseExpired && i.Lease == 0 { // it was adopted after a restore
+		return nil, muster.Errorf(muster.Conflict,
+			"instance %s was a replica of an exclusive app, which replaces it: terminate it", i.ID)
+	}
 	next := i.Clone()
 	if !i.Reserved {
 		again := ask(i)

@@ -284,6 +284,10 @@ func TestBackups_OfBusyVolumes(t *testing.T) {
 	if got := s.restic("dump", s.backUp("notes"), "/notes/wal/segment"); got != "precious\n" {
 		t.Errorf("the backup has %q of the mount inside", got)
 	}
+	newest, _ := filepath.Glob(s.target + "/notes/snapshots/" + s.backUp("notes") + "*")
+	command(t, "truncate", "--size=-1", newest[0])
+	s.fails("is missing or damaged", "volume", "verify", "notes")
+	s.fails("were damaged, and have been deleted", "volume", "backup", "notes")
 	s.prints("disk: restorable", "volume", "verify", "notes")
 	s.mustCLI("app", "stop", "notes", "--wait")
 	s.fails("is a separate file system", "volume", "restore", "disk")

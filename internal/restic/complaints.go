@@ -65,6 +65,8 @@ func (c *complaints) explain(r run, exit error, url string) error {
 			"with, by muster volume key import --replace", r.volume)
 	case c.full:
 		return errors.New("the disk of the node is full")
+	case c.vanished > 0 && c.others == 0 && !r.live:
+		return fmt.Errorf("files of %s changed during the pause: does the node itself write there?", r.volume)
 	}
 	text := strings.ReplaceAll(fmt.Sprintf("%.300s %.200s", c.first, c.last), url, "")
 	return fmt.Errorf("restic %s has failed (%w): %s", r.args[0], exit, strings.TrimSpace(text))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -100,4 +101,25 @@ func Retain(
 		}
 	}
 	return kept, expired
+}
+
+// DeleteDamaged deletes the snapshots of a volume that l lacks and whose files do not have their checksum, and returns
+// their ids. Nothing can be restored from them, and restic deletes no data while they exist.
+func (s *Session) DeleteDamaged(ctx context.Context, volume string, l List) (ids []string, err error) {
+	files, err := s.names(ctx, volume, "snapshots")
+	for _, f := range files {
+		id := f.Name[:min(len(f.Name), idDigits)]
+		if slices.ContainsFunc(l.Backups, func(b muster.VolumeBackup) bool { return b.ID == id }) {
+			continue
+		}
+		content, err := s.ask(ctx, http.MethodGet, volume, "snapshots", f.Name)
+		if content != nil && err == nil && fmt.Sprintf("%x", sha256.Sum256(content)) != f.Name {
+			_, err = s.ask(ctx, http.MethodDelete, volume, "snapshots", f.Name)
+			ids = append(ids, id)
+		}
+		if err != nil {
+			return ids, err
+		}
+	}
+	return ids, err
 }

@@ -138,6 +138,25 @@ func TestLoss_AnExclusiveReplicaOfARemovedNodeKeepsItsLease(t *testing.T) {
 	})
 }
 
+func TestLoss_ALeaseOutlastsAJumpOfTheClock(t *testing.T) {
+	inFarm(t, []int{4096, 4096}, func(t *testing.T, f *farm) {
+		in := webApp(1)
+		in.Exclusive = new(true)
+		f.runs(in)
+		n := f.nodeOf(f.first())
+		f.silent[n.UID] = true
+		if _, _, err := f.RemoveNode(ctx, string(n.ID)); err != nil {
+			t.Fatal(err)
+		}
+		f.pass(5 * time.Second)
+		f.ahead.Store(int64(48 * time.Hour)) // past the retention of removed services
+		f.pass(45 * time.Second)
+		same(t, "the places", nil, f.places())
+		f.pass(15 * time.Second)
+		f.is(muster.AppRunning, "")
+	})
+}
+
 func TestDrain_PlanAndRemoval(t *testing.T) {
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		f.runs(webApp(2))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 // farm is a registry with nodes that run whatever they are assigned, and report it as healthy when asked to.
 type farm struct {
 	*world
+	ahead    atomic.Int64 // of the wall clock, in nanoseconds
 	t        testing.TB
 	nodes    []*muster.Node
 	sequence int64
@@ -26,7 +28,9 @@ type farm struct {
 
 // newFarm joins one node for each amount of memory.
 func newFarm(t testing.TB, memory ...int) *farm {
-	f := &farm{world: open(t, setup{}), t: t, silent: map[muster.NodeUID]bool{}}
+	f := &farm{t: t, silent: map[muster.NodeUID]bool{}}
+	now := func() time.Time { return time.Now().Add(time.Duration(f.ahead.Load())) }
+	f.world = open(t, setup{opts: registry.Options{Now: now}})
 	f.disks = disks{
 		volumes: map[muster.NodeUID]map[string]string{}, backups: map[string][]muster.VolumeBackup{}, content: map[string]string{},
 	}

@@ -131,7 +131,8 @@ func (r *Registry) outlivedServices(v View, now time.Time) (due []*muster.Servic
 		if s.RemovedAt == nil || now.Sub(*s.RemovedAt) < r.opts.TerminatedTTL || r.ports().Rests(s, now) {
 			continue
 		}
-		if i := v.AnyInstance(s.InstanceID); i == nil || !r.hasOutlived(v, i, now) {
+		// An app finds a lease through the service, and has to see it end even if the clock jumps past the retention.
+		if i := v.AnyInstance(s.InstanceID); i == nil || i.Lease == 0 && !r.hasOutlived(v, i, now) {
 			due = append(due, s)
 		}
 	}

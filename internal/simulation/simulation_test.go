@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -118,8 +119,13 @@ func (c *cluster) calm() {
 // decide terminates the machines that were found on nodes.
 func (c *cluster) decide() {
 	o := c.newOperator(0)
-	for i := range c.life.Load().View().InstancesIn(muster.Unknown) {
-		o.one(c.ctx, i.ID, "terminate what was found", terminate)
+	v := c.life.Load().View()
+	for i := range v.Instances() {
+		// A found instance is LOST while its node is pruned. Afterwards only its services are still UNKNOWN.
+		found := func(s *muster.Service) bool { return s.Status == muster.ServiceUnknown }
+		if i.Status == muster.Unknown || slices.ContainsFunc(v.ServicesOf(i.ID), found) {
+			o.one(c.ctx, i.ID, "terminate what was found", terminate)
+		}
 	}
 }
 

@@ -4,7 +4,7 @@ import "path/filepath"
 
 // Below returns a group inside this one. The limits of both apply to it. It creates nothing.
 func (g Group) Below(name string) Group {
-	down := Group{V2: g.V2, Base: g.Dirs[unified], Dirs: map[string]string{}}
+	down := Group{V2: g.V2, Base: g.Dirs[unified], Dirs: map[string]string{}, Inner: true}
 	for controller, dir := range g.Dirs {
 		down.Dirs[controller] = filepath.Join(dir, name)
 	}

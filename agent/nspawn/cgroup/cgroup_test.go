@@ -299,3 +299,17 @@ func join(t *testing.T, g cgroup.Group) *exec.Cmd {
 	}
 	return cmd
 }
+
+// A check that starts while its machine ends must not leave the machine's group behind.
+func TestBelow_DoesNotBringBackItsParent(t *testing.T) {
+	machine := cgroup.Group{Dirs: map[string]string{"pids": filepath.Join(t.TempDir(), "muster", "i-1")}}
+	if err := errors.Join(machine.Create(), machine.Below("exec-1").Create(), machine.Remove()); err != nil {
+		t.Fatal(err)
+	}
+	if err := machine.Below("exec-2").Create(); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("a group was created in a machine that is gone: %v", err)
+	}
+	if _, err := os.Stat(machine.Dirs["pids"]); err == nil {
+		t.Error("the group of the machine exists again")
+	}
+}

@@ -20,6 +20,9 @@ type Group struct {
 	Dirs map[string]string `json:"dirs"` // by controller; "" is cgroup2
 	V2   bool              `json:"v2"`   // the controllers are in cgroup2
 	Base string            `json:"base"` // group in cgroup2 from which controllers are enabled downwards
+	// Inner is set for a group inside that of a machine. Create then fails if the machine's group is gone, instead of
+	// bringing it back for good.
+	Inner bool `json:"inner,omitempty"`
 }
 
 // all returns the directories without duplicates: v1 controllers may share a hierarchy.
@@ -30,6 +33,12 @@ func (g Group) all() []string {
 // Create creates the group, unless it exists.
 func (g Group) Create() error {
 	for _, dir := range g.all() {
+		if g.Inner {
+			if err := os.Mkdir(dir, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
+				return fmt.Errorf("create cgroup: %w", err)
+			}
+			continue
+		}
 		err := os.MkdirAll(dir, 0o755)
 		for range 3 { // another process may have removed an empty parent just now
 			if !errors.Is(err, fs.ErrNotExist) {

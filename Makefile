@@ -13,7 +13,7 @@ VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 RACE := ./agent/artifact ./agent/check ./agent/deploy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... \
 	./internal/simulation ./registration ./registry/... ./server
 
-.PHONY: help setup run build install package man test test-v2 test-upgrade test-packages test-images proof race fuzz soak bench lint generate check compat clean
+.PHONY: help setup run build install package man test test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench lint generate check compat clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -72,6 +72,12 @@ test-images: ## build, pull and run OCI images with a real builder and registry:
 	@internal/build/setup.sh images
 	go test -tags=images -count=1 -timeout=30m -run='^TestOCI_' ./cmd/muster
 
+test-console: ## use the console in a real browser, against real instances: as root
+	@internal/build/setup.sh images
+	@internal/build/setup.sh generate
+	@internal/build/console-check.sh --install
+	go test -tags=console -count=1 -timeout=30m -run='^TestConsole_' ./cmd/muster
+
 proof: ## run the long proofs, or one of them with ONLY=NAME: minutes to hours, as root
 	@internal/build/setup.sh test
 	@internal/build/proof.sh $(ONLY)
@@ -99,18 +105,19 @@ bench: ## print a table of the benchmarks' figures
 lint: ## formatting, vet, staticcheck and the rules of the house
 	@unformatted=$$(go tool gofumpt -l .); \
 	if [ -n "$$unformatted" ]; then echo "not formatted: run \`go tool gofumpt -w\` on:" $$unformatted; exit 1; fi
-	go vet -tags=upgrade,packages,images ./...
-	go tool staticcheck -tags=upgrade,packages,images ./...
+	go vet -tags=upgrade,packages,images,console ./...
+	go tool staticcheck -tags=upgrade,packages,images,console ./...
 	go test ./internal/deptest
 
 generate: ## write the generated code anew: gqlgen, genqlient, muster-init, the console, the JavaScript clients of tests
 	@internal/build/setup.sh generate
 	@internal/build/generated.sh
 
-check: ## what CI asks before the tests: generated code is current, lint, and compat
+check: ## what CI asks before the tests: generated code is current, lint, the checks of the console, and compat
 	@internal/build/setup.sh test
 	@internal/build/generated.sh --check
 	@$(MAKE) --no-print-directory lint
+	@internal/build/console-check.sh
 	@$(MAKE) --no-print-directory compat
 
 compat: ## check that all that the last release offers still works

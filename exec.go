@@ -60,6 +60,9 @@ const (
 	// ExecStdout and ExecStderr together, as the other one has granted with ExecCredit, initially none. Both peers can
 	// therefore always read, and respond to pings.
 	ExecFlowProtocol = "muster-exec.2"
+	// KeyProtocolPrefix, followed by an access key in unpadded URL-safe base64, is offered beside these by a browser,
+	// which cannot set the header Authorization. The server never selects it.
+	KeyProtocolPrefix = "muster-key."
 )
 
 // MaxExecMessage is the maximum size of a message in bytes.

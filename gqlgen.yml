@@ -68,8 +68,19 @@ models:
     model: github.com/muster-cloud/muster.Event
     fields:
       kind: {fieldName: ObjectKind}
+  Why:
+    fields:
+      cause: {resolver: true}
+      changes: {resolver: true}
+      problems: {resolver: true}
+  ClusterHealth:
+    fields:
+      why: {resolver: true}
+  State:
+    model: github.com/muster-cloud/muster.PastState
   App:
     fields:
+      why: {resolver: true}
       releases: {resolver: true}
       services: {resolver: true}
       backupPolicy: {resolver: true}
@@ -106,6 +117,7 @@ models:
     model: github.com/muster-cloud/muster.RegistrationSpec
   Service:
     fields:
+      why: {resolver: true}
       instance: {resolver: true}
       node: {resolver: true}
       checkResults: {resolver: true}
@@ -145,6 +157,7 @@ models:
       role: {resolver: true}
   Node:
     fields:
+      why: {resolver: true}
       lastSeen: {resolver: true}
       desiredRevision: {resolver: true}
       unhealthyBecause: {resolver: true}
@@ -156,6 +169,7 @@ models:
       changes: {resolver: true}
   Instance:
     fields:
+      why: {resolver: true}
       unhealthyBecause: {resolver: true}
       pendingBecause: {resolver: true}
       usage: {resolver: true}

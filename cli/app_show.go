@@ -283,39 +283,3 @@ func (a *app) printHistory(w io.Writer, releases []*client.Release) {
 func waitsForRoom(o *client.App) bool {
 	return o.WaitingReplicas > 0 && strings.Contains(o.StatusReason, " for room: ")
 }
-
-// app explains an app by its status and by the replicas that are not healthy.
-func (w *answer) app(ctx context.Context, api *client.Client) error {
-	d, err := readApp(ctx, api, muster.AppID(w.ID))
-	if err != nil {
-		return err
-	}
-	o := d.App
-	w.Kind, w.Well = "app", o.Status == muster.AppRunning || o.Status == muster.AppStopped
-	w.Summary = fmt.Sprintf("%s (%s) is %s with %d of %d replicas ready",
-		o.ID, pathOf(o), o.Status, o.ReadyReplicas, o.Replicas)
-	if o.StatusReason != "" {
-		w.because("%s", o.StatusReason)
-	}
-	for _, s := range d.Services {
-		if s.Health == muster.HealthBad {
-			w.because("%s is %s: %s", s.Name, serviceState(s), serviceReason(s))
-			w.advise("see muster why %s", s.ID)
-		}
-	}
-	for k := range d.Backups.VolumeRecords {
-		if record := &d.Backups.VolumeRecords[k]; len(record.Kept) > 0 {
-			w.because("a restore has kept the former data of %s as %s", record.Name, keptText(record))
-		}
-	}
-	if waitsForRoom(o) {
-		w.advise("add a node, free room on one, or use muster app scale %s", pathOf(o))
-	}
-	if len(d.Releases) > 0 && d.Releases[0].Status == muster.ReleaseFailed {
-		w.advise("see why release %d has failed, with muster app history %s", d.Releases[0].Number, pathOf(o))
-	}
-	if o.Paused {
-		w.advise("continue with muster app resume %[1]s, or undo the rollout with muster app rollback %[1]s", pathOf(o))
-	}
-	return nil
-}

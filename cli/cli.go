@@ -95,7 +95,7 @@ func (a *app) root() *cobra.Command {
 		a.logsCommand("INSTANCE|SERVICE|APP"), a.execCommand(), a.whyCommand(),
 		a.registrationCommand(), a.renderCommand(),
 		a.keyCommand(), a.tokenCommand(), a.caCommand(), a.backupCommand(),
-		a.auditCommand(), a.whoamiCommand(), a.playgroundCommand(),
+		a.auditCommand(), a.whoamiCommand(), a.consoleCommand(), a.playgroundCommand(),
 		a.loginCommand(), a.logoutCommand(), a.contextCommand(),
 		a.doctorCommand(), a.completionCommand(), a.manCommand(), a.versionCommand(), exitCodesTopic(), a.shimCommand(),
 	)

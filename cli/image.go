@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/phrase"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -86,7 +88,7 @@ func printImages(w io.Writer, images []*client.Image) {
 }
 
 // shortDigest shortens a digest to the length that nodes report.
-func shortDigest(digest string) string { return digest[:min(len(digest), len("sha256:")+12)] }
+func shortDigest(digest string) string { return phrase.ShortDigest(digest) }
 
 // imageText returns an image's name, with the digest if it came from the server.
 func imageText(name, digest string) string {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/phrase"
+
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster"
@@ -208,13 +210,4 @@ func (a *app) printInstance(w io.Writer, i *client.Instance) {
 }
 
 // words quotes a command line for display, as a shell would.
-func words(command []string) string {
-	quoted := make([]string, len(command))
-	for i, word := range command {
-		quoted[i] = word
-		if word == "" || strings.ContainsAny(word, " \t\n\"'\\$`;&|<>*?()") {
-			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(quoted, " ")
-}
+func words(command []string) string { return phrase.Words(command) }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -37,34 +36,4 @@ func conditionCodes(n *client.Node) string {
 		codes = append(codes, c.Code)
 	}
 	return strings.Join(slices.Compact(codes), " ")
-}
-
-// itsNode adds the problems of an object's node.
-func (w *answer) itsNode(ctx context.Context, api *client.Client, node string, objects ...string) error {
-	n, err := api.Node(ctx, node)
-	if muster.CodeOf(err) == muster.NotFound { // it was removed meanwhile
-		return nil
-	}
-	if err == nil {
-		w.nodeConditions(n, objects...)
-	}
-	return err
-}
-
-// nodeConditions adds the problems of the whole node and of the given objects. The answer about a node itself also has
-// the services that flap on it.
-func (w *answer) nodeConditions(n *client.Node, objects ...string) {
-	for _, c := range n.Conditions {
-		concerns := c.Object == "" || slices.Contains(objects, c.Object) ||
-			w.Kind == "node" && c.Code == muster.ServiceFlapping
-		// The status of the service already shows that it has failed.
-		if !concerns || c.Code == muster.FailedService {
-			continue
-		}
-		w.Well = w.Well && c.Notice
-		w.because("node %s: %s", n.ID, c.Message)
-		if c.Fix != "" {
-			w.advise("run on %s, as root: %s", n.Hostname, c.Fix)
-		}
-	}
 }

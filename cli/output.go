@@ -12,6 +12,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/muster-cloud/muster/internal/phrase"
+
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/internal/units"
@@ -146,21 +148,7 @@ func safe(text, keep string) string {
 }
 
 // ago formats the time since t in its largest suitable unit.
-func ago(now, t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	d := max(now.Sub(t), 0)
-	switch {
-	case d < 2*time.Minute:
-		return fmt.Sprintf("%ds", int(d.Seconds()))
-	case d < 2*time.Hour:
-		return fmt.Sprintf("%dm", int(d.Minutes()))
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%dh", int(d.Hours()))
-	}
-	return fmt.Sprintf("%dd", int(d.Hours()/24))
-}
+func ago(now, t time.Time) string { return phrase.Ago(now, t) }
 
 // collect reads a sequence until its end or first error.
 func collect[T any](sequence iter.Seq2[*T, error]) ([]*T, error) {

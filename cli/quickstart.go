@@ -1,12 +1,17 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/phrase"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/image"
@@ -19,7 +24,7 @@ const (
 	startTimeout = 60 * time.Second
 	// terminateTimeout is the maximum time for ending all instances.
 	terminateTimeout = 60 * time.Second
-	// linkTTL is the lifetime of the playground link.
+	// linkTTL is the lifetime of the link to the console.
 	linkTTL = time.Hour
 )
 
@@ -29,6 +34,10 @@ var errSeen = errors.New("seen")
 // report prints what was started and what to try next. A failure is printed too, and does not end the command.
 func (t *quickstart) report(ctx context.Context) {
 	t.print("\nmuster %s: a small cloud on this machine\n", version())
+	t.line("console", "%s", t.link(ctx))
+	if tunnel := t.tunnel(); tunnel != "" {
+		t.line("", "for a browser on another machine, first run there: %s", tunnel)
+	}
 	t.line("registry", "%s, data in %s", t.url, t.flags.dir)
 	if t.agentErr != nil {
 		t.line("agent", "not started, so no instance can be launched: %s", oneLine(t.agentErr.Error()))
@@ -39,7 +48,6 @@ func (t *quickstart) report(ctx context.Context) {
 		return
 	}
 	t.print("")
-	t.line("look", "%s", t.link(ctx))
 	if t.flags.deploy && t.agentErr == nil {
 		t.reportAppCommands()
 	}
@@ -51,9 +59,9 @@ func (t *quickstart) report(ctx context.Context) {
 	t.print("\nCtrl-C stops it. %s\n", t.exitNote())
 }
 
-// link returns a playground link that signs a browser in once.
+// link returns a link to the console that signs a browser in once.
 func (t *quickstart) link(ctx context.Context) string {
-	plain := t.url + "/playground/"
+	plain := t.url + "/"
 	if t.devServer.key == "" {
 		return plain
 	}
@@ -61,7 +69,26 @@ func (t *quickstart) link(ctx context.Context) string {
 	if err != nil {
 		return plain
 	}
-	return fmt.Sprintf("%s%s  (works once, within %s)", t.url, signIn.Path, shortDuration(linkTTL.String()))
+	return fmt.Sprintf("%s%s  (works once, within %s)", t.url, signIn.ConsolePath, shortDuration(linkTTL.String()))
+}
+
+// tunnel returns the command that makes a link to this machine's loopback address work on another machine.
+func (t *quickstart) tunnel() string {
+	u, err := url.Parse(t.url)
+	if err != nil || !isLoopback(t.url) {
+		return ""
+	}
+	env := func(name string) string {
+		value, _ := t.std.LookupEnv(name)
+		return value
+	}
+	host, _ := os.Hostname()
+	if ends := strings.Fields(env("SSH_CONNECTION")); len(ends) == 4 { // the address and port of client and server
+		if host = ends[2]; ends[3] != "22" {
+			host += " -p " + ends[3]
+		}
+	}
+	return fmt.Sprintf("ssh -L %s:%s %s@%s", u.Port(), u.Host, cmp.Or(env("SUDO_USER"), env("USER"), "root"), host)
 }
 
 // sudo returns the prefix for the printed commands. They need root because root owns the access key.
@@ -225,11 +252,6 @@ func (t *quickstart) line(title, format string, args ...any) {
 }
 
 // counted formats a number with its noun.
-func counted(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
-}
+func counted(n int, thing string) string { return phrase.Counted(n, thing) }
 
 func took(since time.Time) string { return time.Since(since).Round(10 * time.Millisecond).String() }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/phrase"
+
 	"github.com/spf13/cobra"
 
 	"github.com/muster-cloud/muster"
@@ -256,18 +258,7 @@ func restartText(s *client.Service) string {
 	if s.Announced {
 		return ""
 	}
-	r := s.Restart
-	when := lowered([]muster.RestartWhen{r.When})[0]
-	if r.OnCheck {
-		when += " and when a check stays CRITICAL"
-	}
-	switch {
-	case r.When == muster.RestartNever:
-		return when
-	case r.Attempts < 0:
-		return fmt.Sprintf("%s, without limit", when)
-	}
-	return fmt.Sprintf("%s, %s in %s", when, counted(r.Attempts, "time"), span(r.Window))
+	return phrase.Restart(s.Restart)
 }
 
 // printChecks prints the checks with the first line of their output.
@@ -296,25 +287,7 @@ func (a *app) printChecks(w io.Writer, s *client.Service) {
 }
 
 // checkText describes what a check probes.
-func checkText(c muster.Check, servicePort int) string {
-	port := c.Port
-	if port == 0 {
-		port = servicePort
-	}
-	switch c.Kind {
-	case muster.HTTPCheck:
-		scheme := "http"
-		if c.TLS {
-			scheme = "https"
-		}
-		return fmt.Sprintf("%s :%d%s", scheme, port, c.Path)
-	case muster.TCPCheck:
-		return fmt.Sprintf("tcp :%d", port)
-	case muster.ExecCheck, muster.HealthCheck:
-		return strings.ToLower(string(c.Kind)) + " " + words(c.Command)
-	}
-	return strings.ToLower(string(c.Kind))
-}
+func checkText(c muster.Check, servicePort int) string { return phrase.Check(c, servicePort) }
 
 // firstLine returns the first non-empty line. Nagios plugins print their summary there.
 func firstLine(text string) string {

@@ -8,6 +8,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/muster-cloud/muster/internal/phrase"
+
 	"github.com/spf13/pflag"
 )
 
@@ -173,15 +175,4 @@ func flagText(f *pflag.Flag) string {
 func span(d time.Duration) string { return shortDuration(d.String()) }
 
 // shortDuration removes zero units: 72h0m0s becomes 72h. Other text is unchanged.
-func shortDuration(text string) string {
-	if _, err := time.ParseDuration(text); err != nil {
-		return text
-	}
-	if short, ok := strings.CutSuffix(text, "m0s"); ok {
-		text = short + "m"
-	}
-	if short, ok := strings.CutSuffix(text, "h0m"); ok {
-		text = short + "h"
-	}
-	return text
-}
+func shortDuration(text string) string { return phrase.ShortDuration(text) }

@@ -53,6 +53,7 @@ func usesShared(command, flag string) bool {
 		return !among("no-color")
 	case "backup create", "ca rotate", "ca show", "image import", "image list", "image remove", "instance label",
 		"instance logs", "key create", "key rotate", "logs", "node forget", "node label", "node remove", "playground",
+		"console",
 		"registration prometheus", "render", "service logs", "token create", "token list", "token revoke",
 		"volume key create", "volume key import", "volume key show":
 		return !among("no-color")

@@ -57,6 +57,8 @@ func (a *app) simCommand() *cobra.Command {
 	f := c.Flags()
 	f.IntVar(&o.Nodes, "nodes", o.Nodes, "number of simulated nodes")
 	f.IntVar(&o.Instances, "instances", 10, "number of instances to launch per node; 0: none")
+	f.IntVar(&o.Room, "room", 0,
+		"number of NANO instances or replicas that fit on a node; if unset, half as many again as --instances, and 4")
 	f.DurationVar(&o.Duration, "duration", 0, "duration of the test; 0: until Ctrl-C")
 	f.Float64Var(&o.Churn, "churn", 0, "instances to replace per second; instances that have ended are replaced first")
 	f.DurationVar(&o.Lifetime, "lifetime", 0, "average time after which an instance ends by itself; 0: never")

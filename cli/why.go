@@ -15,54 +15,63 @@ import (
 
 const whyLong = `Explain the status of an instance, a service, a node or an app, and what to do about it:
 what muster observed, the results of checks, why no node accepts an instance, and the last
-changes. For objects that no longer exist, it shows what the change log still contains.`
+changes. For objects that no longer exist, it shows what the change log still contains.
+Without an argument, it lists the problems of the cluster, worst first, as the console does.`
 
-const whyExamples = `  muster why bakery
+const whyExamples = `  muster why
+  muster why bakery
   muster why i-7
   muster why web-1`
 
 // whyChanges is the number of changes to show.
 const whyChanges = 8
 
-// answer explains the state of one object.
+// answer explains the state of one object, or of the cluster.
 type answer struct {
-	ID      string          `json:"id"`
-	Kind    string          `json:"kind"` // instance, service, node or app
-	Well    bool            `json:"well"` // no problem was found
-	Summary string          `json:"summary"`
-	Because []string        `json:"because"`
-	Advice  []string        `json:"advice"`
-	Changes []client.Change `json:"changes"` // newest first
+	ID       string          `json:"id"`
+	Kind     string          `json:"kind"` // instance, service, node, app, image or cluster
+	Well     bool            `json:"well"` // no problem was found
+	State    string          `json:"state,omitempty"`
+	Severity muster.Severity `json:"severity,omitempty"`
+	Summary  string          `json:"summary"`
+	Because  []string        `json:"because"`
+	Advice   []string        `json:"advice"`
+	Remedies []muster.Remedy `json:"remedies,omitempty"`
+	Cause    *client.Change  `json:"cause,omitempty"`
+	Changes  []client.Change `json:"changes"` // newest first
 
-	runsIn muster.InstanceID // the instance, or that of the service
+	Problems     []*answer `json:"problems,omitempty"`
+	ProblemCount int       `json:"problemCount,omitempty"`
 }
 
 func (w *answer) because(format string, args ...any) {
 	w.Because = append(w.Because, strings.TrimSuffix(fmt.Sprintf(format, args...), ": "))
 }
 
-func (w *answer) advise(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(w.Advice, text) {
-		w.Advice = append(w.Advice, text)
-	}
-}
-
 func (a *app) whyCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "why INSTANCE|SERVICE|NODE|APP",
+		Use:     "why [INSTANCE|SERVICE|NODE|APP]",
 		Short:   "Explain why an object is not healthy or waits, and what to do",
 		Long:    whyLong,
 		Example: whyExamples,
-		Args:    exactly(1, "the id or name of an instance, a service or a node"),
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
+			}
+			return exactly(1, "the id or name of an instance, a service, a node or an app")(c, args)
+		},
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := muster.CheckID("id", args[0]); err != nil {
-				return err
+			id := ""
+			if len(args) > 0 {
+				if id = args[0]; muster.CheckID("id", id) != nil {
+					return muster.CheckID("id", id)
+				}
 			}
 			api, err := a.connect()
 			if err != nil {
 				return err
 			}
-			w, err := why(c.Context(), api, args[0])
+			w, err := why(c.Context(), api, id)
 			if err != nil {
 				return err
 			}
@@ -71,37 +80,49 @@ func (a *app) whyCommand() *cobra.Command {
 	}
 }
 
-// why explains the object with this id or name.
+// why explains the object with this id or name, or the cluster if id is empty.
 func why(ctx context.Context, api *client.Client, id string) (*answer, error) {
-	id, err := anyObject(ctx, api, id)
+	said, err := api.Why(ctx, id, whyChanges)
+	if muster.CodeOf(err) == muster.NotFound {
+		w := &answer{ID: id, Because: []string{}, Advice: []string{}, Changes: []client.Change{}}
+		return w, w.gone(ctx, api, neverThere(id))
+	}
+	if err != nil && strings.Contains(err.Error(), `Cannot query field "why"`) {
+		return nil, fmt.Errorf("the server is older than this program, and explains nothing itself: upgrade it, or " +
+			"use the muster program of its version")
+	}
 	if err != nil {
 		return nil, err
 	}
-	w := &answer{ID: id, Because: []string{}, Advice: []string{}, Changes: []client.Change{}}
-	explain := w.node
+	w := answerOf(&said.Explanation)
+	w.Cause, w.Changes, w.ProblemCount = said.Cause, append(w.Changes, said.Changes...), said.ProblemCount
+	for k := range said.Problems {
+		w.Problems = append(w.Problems, answerOf(&said.Problems[k]))
+	}
+	return w, nil
+}
+
+func answerOf(e *client.Explanation) *answer {
+	w := &answer{
+		ID: e.Id, Kind: strings.ToLower(string(e.Kind)), Well: e.Well, State: e.State, Severity: e.Severity,
+		Summary: e.Summary, Because: e.Because, Advice: []string{}, Remedies: e.Remedies, Changes: []client.Change{},
+	}
+	for _, r := range e.Remedies {
+		w.Advice = append(w.Advice, r.Text)
+	}
+	return w
+}
+
+// neverThere returns the error for an object of which the server knows nothing.
+func neverThere(id string) error {
 	switch {
 	case isService(id):
-		explain = w.service
+		return muster.Errorf(muster.NotFound, "there is no service %q: see muster service list", id)
 	case isInstance(id):
-		explain = w.instance
-	case isApp(id):
-		if _, err := api.App(ctx, muster.AppID(id)); err == nil { // a node can have such a name too
-			explain = w.app
-		}
+		return muster.Errorf(muster.NotFound, "there is no instance %q: see muster instance list", id)
 	}
-	err = explain(ctx, api)
-	if muster.CodeOf(err) == muster.NotFound {
-		return w, w.gone(ctx, api, err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if w.runsIn != "" {
-		w.itsImage(ctx, api, w.runsIn)
-	}
-	changes, err := api.NewestChanges(ctx, id, whyChanges)
-	w.Changes = append(w.Changes, changes...)
-	return w, err
+	return muster.Errorf(muster.NotFound, "there is no service, instance or node %s: see muster service list, "+
+		"muster instance list and muster node list", quote(id))
 }
 
 // isInstance reports whether id has the form of an instance id. A node can have such a name too.
@@ -153,6 +174,16 @@ func failed(status string) bool {
 func (a *app) printAnswer(w io.Writer, said *answer) {
 	color := a.painter()
 	_, _ = fmt.Fprintln(w, oneLine(said.Summary))
+	if len(said.Problems) > 0 {
+		for _, p := range said.Problems {
+			_, _ = fmt.Fprint(w, "\n"+color(string(p.Severity))+": ")
+			a.printAnswer(w, p)
+		}
+		if more := said.ProblemCount - len(said.Problems); more > 0 {
+			_, _ = fmt.Fprintf(w, "\nand %d more\n", more)
+		}
+		return
+	}
 	for _, text := range said.Because {
 		for n, line := range strings.Split(text, "\n") {
 			indent := "  because "

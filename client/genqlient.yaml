@@ -178,6 +178,10 @@ bindings:
   DeployAppInput:
     type: github.com/muster-cloud/muster.DeployAppInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalDeployAppInput
+  Severity:
+    type: github.com/muster-cloud/muster.Severity
+  Remedy:
+    type: github.com/muster-cloud/muster.Remedy
   Move:
     type: github.com/muster-cloud/muster.Move
   RestoreVolumeInput:

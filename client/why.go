@@ -10,6 +10,31 @@ import (
 	"github.com/muster-cloud/muster/internal/naming"
 )
 
+// Why explains the state of an object or of the cluster.
+type Why = operations.Why
+
+// Explanation is the part of Why that each problem of the cluster has too.
+type Explanation = operations.Explanation
+
+// Why explains a node, an instance, a service or an app, with its latest changes. With an empty id it explains the
+// cluster. It returns NOT_FOUND if there is no such object.
+func (c *Client) Why(ctx context.Context, id string, changes int) (*Why, error) {
+	var object *string
+	if id != "" {
+		object = &id
+	}
+	answer, err := repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.ExplainResponse, error) {
+		return operations.Explain(ctx, api, object, changes)
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case answer.Why == nil:
+		return nil, missing("there is no node, instance, service or app %q", id)
+	}
+	return answer.Why, nil
+}
+
 // PendingBecause returns the reasons why nodes cannot run a waiting instance, for up to 100 nodes. It is nil if the
 // instance does not wait. It returns NOT_FOUND if there is no such instance.
 func (c *Client) PendingBecause(ctx context.Context, id muster.InstanceID) ([]muster.Refusal, error) {

@@ -13,12 +13,12 @@ type appResolver struct{ *Resolver }
 // App returns the resolvers of an app's fields.
 func (r *Resolver) App() generated.AppResolver { return &appResolver{r} }
 
-func (r *appResolver) Releases(_ context.Context, a *muster.App) ([]*muster.Release, error) {
-	return r.registry.Releases(a), nil
+func (r *appResolver) Releases(ctx context.Context, a *muster.App) ([]*muster.Release, error) {
+	return r.at(ctx).Releases(a), nil
 }
 
-func (r *appResolver) Services(_ context.Context, a *muster.App) ([]*muster.Service, error) {
-	return r.registry.ReplicasOf(a), nil
+func (r *appResolver) Services(ctx context.Context, a *muster.App) ([]*muster.Service, error) {
+	return r.at(ctx).ReplicasOf(a), nil
 }
 
 func (r *queryResolver) App(ctx context.Context, id string) (*muster.App, error) {

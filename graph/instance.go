@@ -86,16 +86,16 @@ func (r *mutationResolver) TerminateInstance(ctx context.Context, input generate
 	return &generated.TerminateInstancePayload{Instance: i, Revision: revision}, nil
 }
 
-func (r *instanceResolver) UnhealthyBecause(_ context.Context, i *muster.Instance) (*muster.Evidence, error) {
-	return r.registry.InstanceEvidence(i), nil
+func (r *instanceResolver) UnhealthyBecause(ctx context.Context, i *muster.Instance) (*muster.Evidence, error) {
+	return r.at(ctx).InstanceEvidence(i), nil
 }
 
 func (r *instanceResolver) PendingBecause(ctx context.Context, i *muster.Instance, first *int) ([]*muster.Refusal, error) {
-	return r.registry.Seen(ctx).PendingBecause(i, first)
+	return r.at(ctx).Seen(ctx).PendingBecause(i, first)
 }
 
-func (r *instanceResolver) Usage(_ context.Context, i *muster.Instance) (*muster.Usage, error) {
-	return r.registry.InstanceUsage(i), nil
+func (r *instanceResolver) Usage(ctx context.Context, i *muster.Instance) (*muster.Usage, error) {
+	return r.at(ctx).InstanceUsage(i), nil
 }
 
 // Node returns null while the instance is PENDING, and after its node was pruned or removed.
@@ -103,9 +103,9 @@ func (r *instanceResolver) Node(ctx context.Context, i *muster.Instance) (*muste
 	if i.NodeUID == "" {
 		return nil, nil
 	}
-	return r.registry.Seen(ctx).Node(string(i.NodeUID)), nil
+	return r.at(ctx).Seen(ctx).Node(string(i.NodeUID)), nil
 }
 
 func (r *instanceResolver) Changes(ctx context.Context, i *muster.Instance, first *int) ([]*muster.Change, error) {
-	return lastChanges(ctx, string(i.ID), first)
+	return r.lastChanges(ctx, string(i.ID), first)
 }

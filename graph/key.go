@@ -86,7 +86,9 @@ func (r *mutationResolver) CreateSignIn(ctx context.Context, input generated.Cre
 	if err != nil {
 		return nil, err
 	}
-	return &generated.CreateSignInPayload{Path: "/playground/#" + code, ExpiresAt: expires}, nil
+	return &generated.CreateSignInPayload{
+		Path: "/playground/#" + code, ConsolePath: "/#" + code, ExpiresAt: expires,
+	}, nil
 }
 
 func (r *accessKeyResolver) Status(_ context.Context, k *muster.AccessKey) (muster.KeyStatus, error) {

@@ -66,13 +66,16 @@ func readChanges(ctx context.Context, r *registry.Registry, keys []changesOf) ([
 	return out, nil
 }
 
-func lastChanges(ctx context.Context, objectID string, first *int) ([]*muster.Change, error) {
+func (r *Resolver) lastChanges(ctx context.Context, objectID string, first *int) ([]*muster.Change, error) {
 	n := defaultChanges
 	if first != nil {
 		var err error
 		if n, err = (muster.PageInput{First: first}).Limit(); err != nil {
 			return nil, err
 		}
+	}
+	if then := r.at(ctx); then.IsPast() {
+		return then.ChangesOf(ctx, objectID, then.View().Head().Revision, n)
 	}
 	l, ok := ctx.Value(loadersKey{}).(*loaders)
 	if !ok {

@@ -95,39 +95,41 @@ func (r *mutationResolver) ForgetNode(ctx context.Context, input generated.Forge
 	return &generated.ForgetNodePayload{Node: n, Revision: revision}, nil
 }
 
-func (r *nodeResolver) UnhealthyBecause(_ context.Context, n *muster.Node) (*muster.Evidence, error) {
-	return r.registry.NodeEvidence(n), nil
+func (r *nodeResolver) UnhealthyBecause(ctx context.Context, n *muster.Node) (*muster.Evidence, error) {
+	return r.at(ctx).NodeEvidence(n), nil
 }
 
-func (r *nodeResolver) LastSeen(_ context.Context, n *muster.Node) (*time.Time, error) {
-	at := r.registry.LastSeen(n)
-	return &at, nil
+func (r *nodeResolver) LastSeen(ctx context.Context, n *muster.Node) (*time.Time, error) {
+	if at := r.at(ctx).LastSeen(n); !at.IsZero() || !r.at(ctx).IsPast() {
+		return &at, nil
+	}
+	return nil, nil
 }
 
-func (r *nodeResolver) DesiredRevision(_ context.Context, n *muster.Node) (int64, error) {
-	return r.registry.DesiredRevision(n), nil
+func (r *nodeResolver) DesiredRevision(ctx context.Context, n *muster.Node) (int64, error) {
+	return r.at(ctx).DesiredRevision(n), nil
 }
 
-func (r *nodeResolver) Allocated(_ context.Context, n *muster.Node) (*muster.Capacity, error) {
-	return r.registry.Allocated(n), nil
+func (r *nodeResolver) Allocated(ctx context.Context, n *muster.Node) (*muster.Capacity, error) {
+	return r.at(ctx).Allocated(n), nil
 }
 
-func (r *nodeResolver) Free(_ context.Context, n *muster.Node) (*muster.Capacity, error) {
-	return r.registry.Free(n), nil
+func (r *nodeResolver) Free(ctx context.Context, n *muster.Node) (*muster.Capacity, error) {
+	return r.at(ctx).Free(n), nil
 }
 
-func (r *nodeResolver) Usage(_ context.Context, n *muster.Node) (*muster.Usage, error) {
-	return r.registry.NodeUsage(n), nil
+func (r *nodeResolver) Usage(ctx context.Context, n *muster.Node) (*muster.Usage, error) {
+	return r.at(ctx).NodeUsage(n), nil
 }
 
 func (r *nodeResolver) Instances(ctx context.Context, n *muster.Node, first *int, after *string) (*muster.InstanceConnection, error) {
 	uid := string(n.UID)
-	return r.registry.Seen(ctx).Instances(&muster.InstanceFilter{NodeID: &uid},
+	return r.at(ctx).Seen(ctx).Instances(&muster.InstanceFilter{NodeID: &uid},
 		muster.PageInput{First: first, After: after})
 }
 
 func (r *nodeResolver) Changes(ctx context.Context, n *muster.Node, first *int) ([]*muster.Change, error) {
-	return lastChanges(ctx, string(n.UID), first)
+	return r.lastChanges(ctx, string(n.UID), first)
 }
 
 // value returns *p, or the zero value if p is nil.

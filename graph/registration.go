@@ -59,14 +59,14 @@ func (r *registrationResolver) Stale(_ context.Context, e *muster.Entry) (bool, 
 	return e.Status == muster.EntryStale, nil
 }
 
-func (r *serviceResolver) NotRegisteredBecause(_ context.Context, s *muster.Service) (string, error) {
-	return r.registry.NotRegistered(s), nil
+func (r *serviceResolver) NotRegisteredBecause(ctx context.Context, s *muster.Service) (string, error) {
+	return r.at(ctx).NotRegistered(s), nil
 }
 
-func (r *serviceResolver) Withheld(_ context.Context, s *muster.Service) (bool, error) {
-	return r.registry.IsWithheld(s), nil
+func (r *serviceResolver) Withheld(ctx context.Context, s *muster.Service) (bool, error) {
+	return r.at(ctx).IsWithheld(s), nil
 }
 
-func (r *serviceResolver) RegistrationProblems(_ context.Context, s *muster.Service) ([]string, error) {
-	return r.registry.EntryProblems(s), nil
+func (r *serviceResolver) RegistrationProblems(ctx context.Context, s *muster.Service) ([]string, error) {
+	return r.at(ctx).EntryProblems(s), nil
 }

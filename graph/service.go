@@ -100,20 +100,20 @@ func (r *mutationResolver) ReportCheck(ctx context.Context, input muster.ReportC
 
 // Instance returns null some time after the instance was terminated.
 func (r *serviceResolver) Instance(ctx context.Context, s *muster.Service) (*muster.Instance, error) {
-	return r.registry.Seen(ctx).Instance(s.InstanceID), nil
+	return r.at(ctx).Seen(ctx).Instance(s.InstanceID), nil
 }
 
 // Node returns null while the instance is PENDING, and after its node was pruned or removed.
 func (r *serviceResolver) Node(ctx context.Context, s *muster.Service) (*muster.Node, error) {
-	i := r.registry.Seen(ctx).Instance(s.InstanceID)
+	i := r.at(ctx).Seen(ctx).Instance(s.InstanceID)
 	if i == nil || i.NodeUID == "" {
 		return nil, nil
 	}
-	return r.registry.Seen(ctx).Node(string(i.NodeUID)), nil
+	return r.at(ctx).Seen(ctx).Node(string(i.NodeUID)), nil
 }
 
-func (r *serviceResolver) CheckResults(_ context.Context, s *muster.Service) ([]*muster.CheckResult, error) {
-	found := r.registry.CheckResults(s)
+func (r *serviceResolver) CheckResults(ctx context.Context, s *muster.Service) ([]*muster.CheckResult, error) {
+	found := r.at(ctx).CheckResults(s)
 	out := make([]*muster.CheckResult, len(found))
 	for i := range found {
 		out[i] = &found[i]
@@ -121,14 +121,14 @@ func (r *serviceResolver) CheckResults(_ context.Context, s *muster.Service) ([]
 	return out, nil
 }
 
-func (r *serviceResolver) Health(_ context.Context, s *muster.Service) (muster.ServiceHealth, error) {
-	return r.registry.ServiceHealth(s), nil
+func (r *serviceResolver) Health(ctx context.Context, s *muster.Service) (muster.ServiceHealth, error) {
+	return r.at(ctx).ServiceHealth(s), nil
 }
 
-func (r *serviceResolver) UnhealthyBecause(_ context.Context, s *muster.Service) (*muster.Evidence, error) {
-	return r.registry.ServiceEvidence(s), nil
+func (r *serviceResolver) UnhealthyBecause(ctx context.Context, s *muster.Service) (*muster.Evidence, error) {
+	return r.at(ctx).ServiceEvidence(s), nil
 }
 
 func (r *serviceResolver) Changes(ctx context.Context, s *muster.Service, first *int) ([]*muster.Change, error) {
-	return lastChanges(ctx, string(s.ID), first)
+	return r.lastChanges(ctx, string(s.ID), first)
 }

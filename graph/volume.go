@@ -22,16 +22,16 @@ func (r *mutationResolver) RemoveVolume(ctx context.Context, input muster.Remove
 }
 
 // Volumes lists the volumes of a node.
-func (r *nodeResolver) Volumes(_ context.Context, n *muster.Node) ([]*muster.Volume, error) {
-	return r.registry.VolumesOn(n), nil
+func (r *nodeResolver) Volumes(ctx context.Context, n *muster.Node) ([]*muster.Volume, error) {
+	return r.at(ctx).VolumesOn(n), nil
 }
 
 // Node returns the node that stores a volume.
 func (r *volumeResolver) Node(ctx context.Context, o *muster.Volume) (*muster.Node, error) {
-	return r.registry.Seen(ctx).Node(string(o.NodeUID)), nil
+	return r.at(ctx).Seen(ctx).Node(string(o.NodeUID)), nil
 }
 
 // Instances returns the instances that use a volume.
-func (r *volumeResolver) Instances(_ context.Context, o *muster.Volume) ([]*muster.Instance, error) {
-	return r.registry.VolumeUsers(o), nil
+func (r *volumeResolver) Instances(ctx context.Context, o *muster.Volume) ([]*muster.Instance, error) {
+	return r.at(ctx).VolumeUsers(o), nil
 }

@@ -19,8 +19,8 @@ func (r *appResolver) BackupPolicy(_ context.Context, a *muster.App) (*muster.Ba
 	return a.Backup.Policy(), nil
 }
 
-func (r *appResolver) VolumeRecords(_ context.Context, a *muster.App) ([]*muster.VolumeRecord, error) {
-	return r.registry.VolumeRecordsOf(a), nil
+func (r *appResolver) VolumeRecords(ctx context.Context, a *muster.App) ([]*muster.VolumeRecord, error) {
+	return r.at(ctx).VolumeRecordsOf(a), nil
 }
 
 func (r *queryResolver) VolumeRecord(ctx context.Context, name string) (*muster.VolumeRecord, error) {

@@ -57,6 +57,9 @@ func (r *Registry) conditions(v View) []*muster.Condition {
 			out = append(out, c)
 		}
 	}
+	if r.past != nil {
+		return append(out, volumeConditions(v, r.opts.Now())...)
+	}
 	since, listening := r.listeningSince()
 	if listening && time.Since(since) < r.opts.Liveness.UnhealthyAfter {
 		out = append(out, &muster.Condition{

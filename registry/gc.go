@@ -193,6 +193,7 @@ func refersTo(v View, uid muster.NodeUID) bool {
 
 // tidy does the regular work that causes no entries in the change log.
 func (r *Registry) tidy(ctx context.Context) {
+	r.pasts.expire()
 	if err := r.flushLastSeen(ctx); err != nil {
 		r.Logger.Warn("cannot store when the nodes were last seen", "err", err)
 	}

@@ -19,7 +19,7 @@ func parseEdge(s *string, ofList func(key string) bool) (string, error) {
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(*s)
 	if err != nil || len(b) == 0 || len(b) > 2*muster.MaxNameBytes || !ofList(string(b)) {
-		return "", muster.InvalidField("after", "it is not a cursor of this list; pass the cursor of an edge unchanged")
+		return "", notACursor()
 	}
 	return string(b), nil
 }
@@ -38,6 +38,23 @@ func parseNamedEdge(s *string, prefix string, exists func(name string) bool) (st
 		return muster.CheckName("after", name) == nil && (prefixed || exists(name))
 	})
 	return strings.TrimPrefix(key, prefix), err
+}
+
+// parseLongEdge returns what follows the prefix in a cursor whose key is any id of the change log.
+func parseLongEdge(s *string, prefix string) (string, error) {
+	if s == nil {
+		return "", nil
+	}
+	b, err := base64.RawURLEncoding.Strict().DecodeString(*s)
+	id, prefixed := strings.CutPrefix(string(b), prefix)
+	if err != nil || !prefixed {
+		return "", notACursor()
+	}
+	return id, nil
+}
+
+func notACursor() error {
+	return muster.InvalidField("after", "it is not a cursor of this list; pass the cursor of an edge unchanged")
 }
 
 func isVolumeKey(key string) bool {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/imageref"
+	"github.com/muster-cloud/muster/registry/internal/explain"
 )
 
 // ImageSource gets images from OCI registries. References name their registry.
@@ -46,8 +47,9 @@ const (
 type pulls struct {
 	queue chan func(context.Context)
 
-	mu   sync.Mutex
-	jobs map[string]*pull // by id
+	mu     sync.Mutex
+	jobs   map[string]*pull     // by id
+	failed []explain.FailedPull // oldest first
 }
 
 type pull struct {
@@ -188,6 +190,7 @@ func (r *Registry) runPull(ctx context.Context, job *pull, ref imageref.Ref) {
 	r.pulls.mu.Lock()
 	defer r.pulls.mu.Unlock()
 	job.state.Image, job.revision, job.err, job.ended = image, revision, err, time.Now()
+	r.pulls.record(job, r.opts.Now())
 }
 
 // ofRegistry marks an error as concerning a registry, and not the connection to this server.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/series"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/liveness"
 )
@@ -36,6 +37,9 @@ type Registry struct {
 	grants        grants
 	volumeKey     volumeKeyCache
 	tags          tags
+	surveys       surveys
+	histories     usageHistories
+	pasts         pasts
 	sweeps        chan struct{} // wakes the sweeper
 	recheck       chan struct{} // wakes applyPublishPolicy
 	nudges        chan Nudge
@@ -44,6 +48,10 @@ type Registry struct {
 	published publishedEntries // of applyPublishPolicy
 
 	conditionChecks conditionChecks
+
+	// Only a result of StateAt has these.
+	past    *past
+	present *Registry
 
 	start   *muster.ServerStart // the start of this server; nil: the store does not record starts
 	pulse   *liveness.Pulse
@@ -71,6 +79,8 @@ func Open(ctx context.Context, deps Deps, opts Options) (*Registry, error) {
 	r.silent.wake = make(chan struct{}, 1)
 	r.pulls.queue, r.pulls.jobs = make(chan func(context.Context), maxPulls), map[string]*pull{}
 	r.tags.latest = map[string]*tagLookup{}
+	r.pasts.loading = make(chan struct{}, 1)
+	r.histories.of, r.histories.sampled = map[string]*series.Series{}, make(chan struct{})
 	r.policy = newPublishPolicy()
 	r.grants.opened = time.Now()
 	r.pulse = liveness.NewPulse(r.opts.Liveness.Interval, r.opts.Now)
@@ -155,6 +165,7 @@ func (r *Registry) Run(ctx context.Context) error {
 	group.Go(func() error { return r.tendVolumes(gctx) })
 	group.Go(func() error { return r.watchDisk(gctx) })
 	group.Go(func() error { return r.runPulls(gctx) })
+	group.Go(func() error { return r.sampleUsage(gctx) })
 	for range nudgers {
 		group.Go(func() error { return r.nudge(gctx) })
 	}

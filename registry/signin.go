@@ -90,7 +90,7 @@ func (c *signIns) take(hash string) (signIn, bool) {
 // key that created the code. UNAUTHENTICATED: the code is invalid, used or expired.
 func (r *Registry) RedeemSignIn(ctx context.Context, code, addr string) (string, error) {
 	ended := muster.Errorf(muster.Unauthenticated,
-		"this link was already used or has expired: create a new one with muster playground")
+		"this link was already used or has expired: create a new one with muster console or muster playground")
 	presented, err := auth.ParseKey(code)
 	if err != nil {
 		return "", ended

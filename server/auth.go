@@ -3,12 +3,15 @@ package server
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"net"
 	"net/http"
 	"net/netip"
 	"strings"
 	"time"
+
+	"github.com/gorilla/websocket"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/registry/auth"
@@ -62,7 +65,7 @@ func (a *authenticator) failed(addr netip.Addr, action string, err error) error 
 
 // presented returns the access key that a request carries.
 func presented(r *http.Request, init map[string]any) (string, error) {
-	header := r.Header.Get("Authorization")
+	header := cmp.Or(r.Header.Get("Authorization"), keyInProtocols(r))
 	for name, value := range init {
 		if text, ok := value.(string); ok && strings.EqualFold(name, "authorization") {
 			header = text
@@ -77,6 +80,17 @@ func presented(r *http.Request, init map[string]any) (string, error) {
 		return "", muster.Errorf(muster.Unauthenticated, "the Authorization header must have the form Bearer KEY")
 	}
 	return text, nil
+}
+
+// keyInProtocols returns a key that is offered as a subprotocol of a WebSocket, as a value of Authorization, or "".
+func keyInProtocols(r *http.Request) string {
+	for _, protocol := range websocket.Subprotocols(r) {
+		if encoded, ok := strings.CutPrefix(protocol, muster.KeyProtocolPrefix); ok {
+			key, _ := base64.RawURLEncoding.DecodeString(encoded) // a part of a key is refused like a wrong one
+			return "Bearer " + string(key)
+		}
+	}
+	return ""
 }
 
 // remote returns the IP address of a request's sender, or the zero address if it is unknown.

@@ -5,6 +5,7 @@ import (
 	"net/http/pprof"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/server/console"
 )
 
 // route is an HTTP route with its access level.
@@ -20,6 +21,7 @@ func (s *Server) routes() []route {
 		{"/graphql", public, s.transport}, // checks the access level of each field itself
 		{"/playground", public, toPlayground()},
 		{"/playground/", public, playground()},
+		{"GET /console/{file}", public, http.StripPrefix("/console", console.Handler())},
 		{"POST /sign-in", public, s.signIn()}, // takes a one-time code instead of a key
 		{"POST /sign-out", muster.ForAnyKey, s.signOut()},
 		{"PUT /images/{name}", muster.ForOperator, s.putImage()},
@@ -37,7 +39,7 @@ func (s *Server) routes() []route {
 		{"GET /debug/pprof/", muster.ForAdmin, http.HandlerFunc(pprof.Index)},
 		{"GET /debug/pprof/profile", muster.ForAdmin, http.HandlerFunc(pprof.Profile)},
 		{"GET /debug/pprof/trace", muster.ForAdmin, http.HandlerFunc(pprof.Trace)},
-		{"GET /{$}", public, landing()},
+		{"GET /{$}", public, console.Page(landing())},
 	}
 }
 

@@ -3,7 +3,7 @@ package server
 import "net/http"
 
 // securityHeaders sets headers that every response needs, including errors: no caching, no type sniffing, no framing,
-// no use by other origins and no active content. The playground replaces the content security policy with its own.
+// no use by other origins and no active content. The pages for browsers have policies of their own.
 func securityHeaders(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()

@@ -21,7 +21,7 @@ type Options struct {
 	Lifetime time.Duration // average time until a machine ends by itself with status 1; 0: never
 }
 
-// Driver stores machines in memory. It also implements driver.Images and driver.Volumes.
+// Driver stores machines in memory. It also implements driver.Images, driver.Volumes and driver.Processes.
 type Driver struct {
 	options  Options
 	launched chan struct{} // wakes the watcher
@@ -37,6 +37,8 @@ type machine struct {
 	status driver.Status // at the time of the launch or stop
 	ends   time.Time     // when it ends by itself; zero: never
 	told   bool          // the watcher has sent its name
+
+	processes map[string]driver.ProcessStatus // by name; at the time of the start or stop
 }
 
 // New returns a driver without machines.

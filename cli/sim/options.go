@@ -29,6 +29,7 @@ type Options struct {
 	Server      client.Options
 	Nodes       int           // number of simulated nodes; 0: DefaultNodes
 	Instances   int           // number of instances per node; 0: none
+	Room        int           // number of NANO instances that fit on a node; 0: Instances and half as many more
 	Prefix      string        // prefix of node names; default "sim-" and four random letters
 	Listen      string        // IP address at which the server reaches the agents; default DefaultListen
 	Ramp        time.Duration // time in which all agents start, spread evenly; 0: at once
@@ -84,6 +85,9 @@ func (o *Options) validate() error {
 	}
 	if o.Churn != 0 && (o.Churn < 0.001 || o.Churn > 1000) {
 		return muster.InvalidField("churn", "%g a second is not between 0.001 and 1000; leave it out for none", o.Churn)
+	}
+	if o.Room < 0 {
+		return muster.InvalidField("room", "%d is negative; leave it out", o.Room)
 	}
 	if o.Instances < 0 {
 		return muster.InvalidField("instances", "%d is negative; give 0 for none", o.Instances)

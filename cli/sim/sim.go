@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -130,7 +131,8 @@ func (s *simulation) agent(ctx context.Context, k int) error {
 		return nil
 	}
 	name := fmt.Sprintf("%s-%d", s.o.Prefix, k+1)
-	room := s.o.Instances*3/2 + 4 // extra room, so that a new instance need not wait for the end of the old one
+	// By default there is extra room, so that a new instance need not wait for the end of the old one.
+	room := cmp.Or(s.o.Room, s.o.Instances*3/2+4)
 	size, _ := muster.Nano.Info()
 	one, err := agent.New(agent.Options{
 		Driver:   hollow.New(hollow.Options{Lifetime: s.o.Lifetime}),

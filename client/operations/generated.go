@@ -1413,6 +1413,73 @@ func (v *Evidence) __premarshalJSON() (*__premarshalEvidence, error) {
 	return &retval, nil
 }
 
+// ExplainResponse is returned by Explain on success.
+type ExplainResponse struct {
+	// Explains a node, an instance, a service, an app or the cluster. Null if the object does not exist.
+	Why *Why `json:"why"`
+}
+
+// GetWhy returns ExplainResponse.Why, and is useful for accessing the field via an interface.
+func (v *ExplainResponse) GetWhy() *Why { return v.Why }
+
+// Explanation includes the GraphQL fields of Why requested by the fragment Explanation.
+// The GraphQL type's documentation follows.
+//
+// The explanation of an object's state. `muster why` and the console show it. Its sentences are for people, and their
+// wording may change. In a subscription and in a `Change`, other objects and heartbeats count as they are now.
+type Explanation struct {
+	// The kind of the object. CLUSTER is the cluster itself or one of its conditions.
+	Kind muster.ChangeKind `json:"kind"`
+	// The id of the object. Empty for the cluster.
+	Id string `json:"id"`
+	// The name of the object.
+	Name string `json:"name"`
+	// Status and health in one word, such as HEALTHY, STARTING, DEGRADED, UNREACHABLE or STUCK. More words may be added.
+	State string `json:"state"`
+	// How much attention the object needs.
+	Severity muster.Severity `json:"severity"`
+	// Whether its node is silent, so that its status is what the node said last.
+	Stale bool `json:"stale"`
+	// Whether it runs as it should, on a node without problems.
+	Well bool `json:"well"`
+	// The state in one sentence.
+	Summary string `json:"summary"`
+	// The reasons, one sentence each. Output that a sentence quotes follows on further lines.
+	Because []string `json:"because"`
+	// What an operator can do, in the order in which to try it.
+	Remedies []muster.Remedy `json:"remedies"`
+}
+
+// GetKind returns Explanation.Kind, and is useful for accessing the field via an interface.
+func (v *Explanation) GetKind() muster.ChangeKind { return v.Kind }
+
+// GetId returns Explanation.Id, and is useful for accessing the field via an interface.
+func (v *Explanation) GetId() string { return v.Id }
+
+// GetName returns Explanation.Name, and is useful for accessing the field via an interface.
+func (v *Explanation) GetName() string { return v.Name }
+
+// GetState returns Explanation.State, and is useful for accessing the field via an interface.
+func (v *Explanation) GetState() string { return v.State }
+
+// GetSeverity returns Explanation.Severity, and is useful for accessing the field via an interface.
+func (v *Explanation) GetSeverity() muster.Severity { return v.Severity }
+
+// GetStale returns Explanation.Stale, and is useful for accessing the field via an interface.
+func (v *Explanation) GetStale() bool { return v.Stale }
+
+// GetWell returns Explanation.Well, and is useful for accessing the field via an interface.
+func (v *Explanation) GetWell() bool { return v.Well }
+
+// GetSummary returns Explanation.Summary, and is useful for accessing the field via an interface.
+func (v *Explanation) GetSummary() string { return v.Summary }
+
+// GetBecause returns Explanation.Because, and is useful for accessing the field via an interface.
+func (v *Explanation) GetBecause() []string { return v.Because }
+
+// GetRemedies returns Explanation.Remedies, and is useful for accessing the field via an interface.
+func (v *Explanation) GetRemedies() []muster.Remedy { return v.Remedies }
+
 // ForgetNodeForgetNodeForgetNodePayload includes the requested fields of the GraphQL type ForgetNodePayload.
 // The GraphQL type's documentation follows.
 //
@@ -5881,12 +5948,17 @@ func (v *SetVolumeBackupKeySetVolumeBackupKeySetVolumeBackupKeyPayload) GetKey()
 type SignIn struct {
 	// The path to open on the server. The code follows the `#`, which browsers do not send to servers.
 	Path string `json:"path"`
+	// The path of the console with the same code. Only one of the two paths can be used.
+	ConsolePath string `json:"consolePath"`
 	// The time at which the code expires.
 	ExpiresAt time.Time `json:"expiresAt"`
 }
 
 // GetPath returns SignIn.Path, and is useful for accessing the field via an interface.
 func (v *SignIn) GetPath() string { return v.Path }
+
+// GetConsolePath returns SignIn.ConsolePath, and is useful for accessing the field via an interface.
+func (v *SignIn) GetConsolePath() string { return v.ConsolePath }
 
 // GetExpiresAt returns SignIn.ExpiresAt, and is useful for accessing the field via an interface.
 func (v *SignIn) GetExpiresAt() time.Time { return v.ExpiresAt }
@@ -6970,6 +7042,147 @@ type WhoamiResponse struct {
 // GetWhoami returns WhoamiResponse.Whoami, and is useful for accessing the field via an interface.
 func (v *WhoamiResponse) GetWhoami() *AccessKey { return v.Whoami }
 
+// Why includes the requested fields of the GraphQL type Why.
+// The GraphQL type's documentation follows.
+//
+// The explanation of an object's state. `muster why` and the console show it. Its sentences are for people, and their
+// wording may change. In a subscription and in a `Change`, other objects and heartbeats count as they are now.
+type Why struct {
+	Explanation `json:"-"`
+	// The change that caused the state. It may be one of the object's node, instance, replica or release.
+	Cause *Change `json:"cause"`
+	// The latest changes of the object, newest first.
+	Changes []Change `json:"changes"`
+	// Of the cluster: the number of all its problems.
+	ProblemCount int `json:"problemCount"`
+	// Of the cluster: its problems, worst first. A silent node stands for its instances, and an app for its replicas.
+	Problems []Explanation `json:"problems"`
+}
+
+// GetCause returns Why.Cause, and is useful for accessing the field via an interface.
+func (v *Why) GetCause() *Change { return v.Cause }
+
+// GetChanges returns Why.Changes, and is useful for accessing the field via an interface.
+func (v *Why) GetChanges() []Change { return v.Changes }
+
+// GetProblemCount returns Why.ProblemCount, and is useful for accessing the field via an interface.
+func (v *Why) GetProblemCount() int { return v.ProblemCount }
+
+// GetProblems returns Why.Problems, and is useful for accessing the field via an interface.
+func (v *Why) GetProblems() []Explanation { return v.Problems }
+
+// GetKind returns Why.Kind, and is useful for accessing the field via an interface.
+func (v *Why) GetKind() muster.ChangeKind { return v.Explanation.Kind }
+
+// GetId returns Why.Id, and is useful for accessing the field via an interface.
+func (v *Why) GetId() string { return v.Explanation.Id }
+
+// GetName returns Why.Name, and is useful for accessing the field via an interface.
+func (v *Why) GetName() string { return v.Explanation.Name }
+
+// GetState returns Why.State, and is useful for accessing the field via an interface.
+func (v *Why) GetState() string { return v.Explanation.State }
+
+// GetSeverity returns Why.Severity, and is useful for accessing the field via an interface.
+func (v *Why) GetSeverity() muster.Severity { return v.Explanation.Severity }
+
+// GetStale returns Why.Stale, and is useful for accessing the field via an interface.
+func (v *Why) GetStale() bool { return v.Explanation.Stale }
+
+// GetWell returns Why.Well, and is useful for accessing the field via an interface.
+func (v *Why) GetWell() bool { return v.Explanation.Well }
+
+// GetSummary returns Why.Summary, and is useful for accessing the field via an interface.
+func (v *Why) GetSummary() string { return v.Explanation.Summary }
+
+// GetBecause returns Why.Because, and is useful for accessing the field via an interface.
+func (v *Why) GetBecause() []string { return v.Explanation.Because }
+
+// GetRemedies returns Why.Remedies, and is useful for accessing the field via an interface.
+func (v *Why) GetRemedies() []muster.Remedy { return v.Explanation.Remedies }
+
+func (v *Why) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		return nil
+	}
+
+	var firstPass struct {
+		*Why
+		graphql.NoUnmarshalJSON
+	}
+	firstPass.Why = v
+
+	err := json.Unmarshal(b, &firstPass)
+	if err != nil {
+		return err
+	}
+
+	err = json.Unmarshal(
+		b, &v.Explanation)
+	if err != nil {
+		return err
+	}
+	return nil
+}
+
+type __premarshalWhy struct {
+	Cause *Change `json:"cause"`
+
+	Changes []Change `json:"changes"`
+
+	ProblemCount int `json:"problemCount"`
+
+	Problems []Explanation `json:"problems"`
+
+	Kind muster.ChangeKind `json:"kind"`
+
+	Id string `json:"id"`
+
+	Name string `json:"name"`
+
+	State string `json:"state"`
+
+	Severity muster.Severity `json:"severity"`
+
+	Stale bool `json:"stale"`
+
+	Well bool `json:"well"`
+
+	Summary string `json:"summary"`
+
+	Because []string `json:"because"`
+
+	Remedies []muster.Remedy `json:"remedies"`
+}
+
+func (v *Why) MarshalJSON() ([]byte, error) {
+	premarshaled, err := v.__premarshalJSON()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(premarshaled)
+}
+
+func (v *Why) __premarshalJSON() (*__premarshalWhy, error) {
+	var retval __premarshalWhy
+
+	retval.Cause = v.Cause
+	retval.Changes = v.Changes
+	retval.ProblemCount = v.ProblemCount
+	retval.Problems = v.Problems
+	retval.Kind = v.Explanation.Kind
+	retval.Id = v.Explanation.Id
+	retval.Name = v.Explanation.Name
+	retval.State = v.Explanation.State
+	retval.Severity = v.Explanation.Severity
+	retval.Stale = v.Explanation.Stale
+	retval.Well = v.Explanation.Well
+	retval.Summary = v.Explanation.Summary
+	retval.Because = v.Explanation.Because
+	retval.Remedies = v.Explanation.Remedies
+	return &retval, nil
+}
+
 // __AdoptInstanceInput is used internally by genqlient
 type __AdoptInstanceInput struct {
 	Id string `json:"id"`
@@ -7415,6 +7628,18 @@ func (v *__DrainNodeInput) __premarshalJSON() (*__premarshal__DrainNodeInput, er
 	}
 	return &retval, nil
 }
+
+// __ExplainInput is used internally by genqlient
+type __ExplainInput struct {
+	Id      *string `json:"id"`
+	Changes int     `json:"changes"`
+}
+
+// GetId returns __ExplainInput.Id, and is useful for accessing the field via an interface.
+func (v *__ExplainInput) GetId() *string { return v.Id }
+
+// GetChanges returns __ExplainInput.Changes, and is useful for accessing the field via an interface.
+func (v *__ExplainInput) GetChanges() int { return v.Changes }
 
 // __ForgetNodeInput is used internally by genqlient
 type __ForgetNodeInput struct {
@@ -9650,6 +9875,7 @@ const CreateSignIn_Operation = `
 mutation CreateSignIn ($ttl: Duration!) {
 	createSignIn(input: {ttl:$ttl}) {
 		path
+		consolePath
 		expiresAt
 	}
 }
@@ -10122,6 +10348,85 @@ func DrainNode(
 	}
 
 	data_ = &DrainNodeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by Explain.
+const Explain_Operation = `
+query Explain ($id: ID, $changes: Int!) {
+	why(id: $id, lookUpTag: true) {
+		... Explanation
+		cause {
+			... Change
+		}
+		changes(first: $changes) {
+			... Change
+		}
+		problemCount
+		problems(first: 100) {
+			... Explanation
+		}
+	}
+}
+fragment Explanation on Why {
+	kind
+	id
+	name
+	state
+	severity
+	stale
+	well
+	summary
+	because
+	remedies {
+		title
+		text
+		command
+		host
+		mutation
+		affects
+		object
+	}
+}
+fragment Change on Change {
+	revision
+	cursor
+	at
+	kind
+	objectId
+	reason
+	actor
+	previousStatus
+	status
+	previousRevision
+	deleted
+}
+`
+
+func Explain(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id *string,
+	changes int,
+) (data_ *ExplainResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "Explain",
+		Query:  Explain_Operation,
+		Variables: &__ExplainInput{
+			Id:      id,
+			Changes: changes,
+		},
+	}
+
+	data_ = &ExplainResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(

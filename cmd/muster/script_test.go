@@ -34,6 +34,7 @@ func TestMain(m *testing.M) {
 	flag.Bool(wholeApps, false, "make 20 updates under 100,000 requests in the tests of apps")
 	flag.Bool(idleMachine, false, "the machine does nothing else: hold tests to their limits in seconds")
 	flag.Duration(connectionsPause, 10*time.Second, "how long TestConnections pauses")
+	flag.String("screenshots", "", "a folder to which the tests of the console write screenshots")
 	firewallFlags()
 	testscript.Main(inOwnHome{m}, map[string]func(){
 		"muster":  main,

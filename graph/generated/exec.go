@@ -32,6 +32,7 @@ type Config = graphql.Config[ResolverRoot, DirectiveRoot, ComplexityRoot]
 type ResolverRoot interface {
 	AccessKey() AccessKeyResolver
 	App() AppResolver
+	ClusterHealth() ClusterHealthResolver
 	Image() ImageResolver
 	Instance() InstanceResolver
 	JoinToken() JoinTokenResolver
@@ -40,8 +41,10 @@ type ResolverRoot interface {
 	Query() QueryResolver
 	Registration() RegistrationResolver
 	Service() ServiceResolver
+	State() StateResolver
 	Subscription() SubscriptionResolver
 	Volume() VolumeResolver
+	Why() WhyResolver
 }
 
 type DirectiveRoot struct {
@@ -116,6 +119,7 @@ type ComplexityRoot struct {
 		UpdatedReplicas func(childComplexity int) int
 		VolumeRecords   func(childComplexity int) int
 		WaitingReplicas func(childComplexity int) int
+		Why             func(childComplexity int) int
 	}
 
 	AppChange struct {
@@ -269,6 +273,7 @@ type ComplexityRoot struct {
 		Kind             func(childComplexity int) int
 		Node             func(childComplexity int) int
 		ObjectID         func(childComplexity int) int
+		ObjectName       func(childComplexity int) int
 		PreviousRevision func(childComplexity int) int
 		PreviousStatus   func(childComplexity int) int
 		Reason           func(childComplexity int) int
@@ -334,6 +339,7 @@ type ComplexityRoot struct {
 		Nodes           func(childComplexity int) int
 		Revision        func(childComplexity int) int
 		Status          func(childComplexity int) int
+		Why             func(childComplexity int) int
 	}
 
 	Condition struct {
@@ -362,8 +368,9 @@ type ComplexityRoot struct {
 	}
 
 	CreateSignInPayload struct {
-		ExpiresAt func(childComplexity int) int
-		Path      func(childComplexity int) int
+		ConsolePath func(childComplexity int) int
+		ExpiresAt   func(childComplexity int) int
+		Path        func(childComplexity int) int
 	}
 
 	DegradedReason struct {
@@ -388,6 +395,24 @@ type ComplexityRoot struct {
 	DeregisterPayload struct {
 		Registration func(childComplexity int) int
 		Revision     func(childComplexity int) int
+	}
+
+	Difference struct {
+		After  func(childComplexity int) int
+		Before func(childComplexity int) int
+		Fields func(childComplexity int) int
+		Kind   func(childComplexity int) int
+	}
+
+	DifferenceConnection struct {
+		Edges      func(childComplexity int) int
+		PageInfo   func(childComplexity int) int
+		TotalCount func(childComplexity int) int
+	}
+
+	DifferenceEdge struct {
+		Cursor func(childComplexity int) int
+		Node   func(childComplexity int) int
 	}
 
 	Drain struct {
@@ -569,6 +594,7 @@ type ComplexityRoot struct {
 		UnhealthyBecause func(childComplexity int) int
 		Usage            func(childComplexity int) int
 		Volumes          func(childComplexity int) int
+		Why              func(childComplexity int) int
 	}
 
 	InstanceChange struct {
@@ -795,6 +821,7 @@ type ComplexityRoot struct {
 		Usage            func(childComplexity int) int
 		Version          func(childComplexity int) int
 		Volumes          func(childComplexity int) int
+		Why              func(childComplexity int) int
 	}
 
 	NodeChange struct {
@@ -839,6 +866,18 @@ type ComplexityRoot struct {
 		Config        func(childComplexity int) int
 		Layers        func(childComplexity int) int
 		Reference     func(childComplexity int) int
+	}
+
+	Overview struct {
+		AccessChanged func(childComplexity int) int
+		At            func(childComplexity int) int
+		Changes       func(childComplexity int) int
+		Cursor        func(childComplexity int) int
+		Gap           func(childComplexity int) int
+		Removed       func(childComplexity int) int
+		Reset         func(childComplexity int) int
+		Updated       func(childComplexity int) int
+		Why           func(childComplexity int) int
 	}
 
 	PageInfo struct {
@@ -902,6 +941,7 @@ type ComplexityRoot struct {
 		CertificateAuthorities func(childComplexity int) int
 		Changes                func(childComplexity int, since *muster.Cursor, objectID *string, first *int) int
 		ClusterHealth          func(childComplexity int) int
+		Difference             func(childComplexity int, from muster.Moment, to *muster.Moment, first *int, after *string) int
 		Image                  func(childComplexity int, name string) int
 		ImageTag               func(childComplexity int, name string) int
 		Images                 func(childComplexity int, first *int, after *string) int
@@ -920,13 +960,17 @@ type ComplexityRoot struct {
 		ServerInfo             func(childComplexity int) int
 		Service                func(childComplexity int, id string) int
 		Services               func(childComplexity int, filter *muster.ServiceFilter, first *int, after *string) int
+		StateAt                func(childComplexity int, cursor *muster.Cursor, time *time.Time) int
 		StoredLayers           func(childComplexity int, digests []string) int
+		Timeline               func(childComplexity int, filter *muster.TimelineFilter, first *int, after *string) int
+		UsageHistory           func(childComplexity int, id string, span *time.Duration) int
 		VolumeJob              func(childComplexity int, id string) int
 		VolumeJobs             func(childComplexity int, first *int, after *string) int
 		VolumeRecord           func(childComplexity int, name string) int
 		VolumeRecords          func(childComplexity int, first *int, after *string) int
 		Volumes                func(childComplexity int, nodeID *string, first *int, after *string) int
 		Whoami                 func(childComplexity int) int
+		Why                    func(childComplexity int, id *string, lookUpTag *bool) int
 	}
 
 	RecoverAppPayload struct {
@@ -1066,6 +1110,17 @@ type ComplexityRoot struct {
 		StopSignal         func(childComplexity int) int
 		User               func(childComplexity int) int
 		Volumes            func(childComplexity int) int
+	}
+
+	Remedy struct {
+		Affects  func(childComplexity int) int
+		Command  func(childComplexity int) int
+		Host     func(childComplexity int) int
+		Mutation func(childComplexity int) int
+		Object   func(childComplexity int) int
+		Requires func(childComplexity int) int
+		Text     func(childComplexity int) int
+		Title    func(childComplexity int) int
 	}
 
 	RemoveAppPayload struct {
@@ -1263,6 +1318,7 @@ type ComplexityRoot struct {
 		StopSignal           func(childComplexity int) int
 		UnhealthyBecause     func(childComplexity int) int
 		User                 func(childComplexity int) int
+		Why                  func(childComplexity int) int
 		Withheld             func(childComplexity int) int
 	}
 
@@ -1338,6 +1394,24 @@ type ComplexityRoot struct {
 		Service  func(childComplexity int) int
 	}
 
+	State struct {
+		App           func(childComplexity int, id string) int
+		Apps          func(childComplexity int, filter *muster.AppFilter, first *int, after *string) int
+		At            func(childComplexity int) int
+		Cursor        func(childComplexity int) int
+		Instance      func(childComplexity int, id string) int
+		Instances     func(childComplexity int, filter *muster.InstanceFilter, first *int, after *string) int
+		Node          func(childComplexity int, id string) int
+		Nodes         func(childComplexity int, filter *muster.NodeFilter, first *int, after *string) int
+		Service       func(childComplexity int, id string) int
+		Services      func(childComplexity int, filter *muster.ServiceFilter, first *int, after *string) int
+		UsageHistory  func(childComplexity int, id string, span *time.Duration) int
+		VolumeJobs    func(childComplexity int, first *int, after *string) int
+		VolumeRecords func(childComplexity int, first *int, after *string) int
+		Volumes       func(childComplexity int, nodeID *string, first *int, after *string) int
+		Why           func(childComplexity int, id *string) int
+	}
+
 	StatusCount struct {
 		Count  func(childComplexity int) int
 		Status func(childComplexity int) int
@@ -1365,14 +1439,54 @@ type ComplexityRoot struct {
 		InstanceChanges     func(childComplexity int, since *muster.Cursor, initial *bool, filter *muster.InstanceFilter) int
 		InstanceLogs        func(childComplexity int, id string, after *string, tail *int, follow *bool) int
 		NodeChanges         func(childComplexity int, since *muster.Cursor, initial *bool, filter *muster.NodeFilter) int
+		Overview            func(childComplexity int, after *muster.Cursor, at *time.Time) int
 		RegistrationChanges func(childComplexity int, since *muster.Cursor, initial *bool, filter *muster.RegistrationFilter) int
 		ServiceChanges      func(childComplexity int, since *muster.Cursor, initial *bool, filter *muster.ServiceFilter) int
 		ServiceLogs         func(childComplexity int, id string, after *string, tail *int, follow *bool) int
+		UsageHistory        func(childComplexity int, id string, span *time.Duration) int
+	}
+
+	Summary struct {
+		Address          func(childComplexity int) int
+		AppID            func(childComplexity int) int
+		CPUCapacity      func(childComplexity int) int
+		CPUPercent       func(childComplexity int) int
+		Count            func(childComplexity int) int
+		ID               func(childComplexity int) int
+		Image            func(childComplexity int) int
+		InstanceID       func(childComplexity int) int
+		Kind             func(childComplexity int) int
+		MemoryCapacityMB func(childComplexity int) int
+		MemoryMB         func(childComplexity int) int
+		Name             func(childComplexity int) int
+		NodeID           func(childComplexity int) int
+		Ready            func(childComplexity int) int
+		Reason           func(childComplexity int) int
+		Release          func(childComplexity int) int
+		Severity         func(childComplexity int) int
+		Stale            func(childComplexity int) int
+		State            func(childComplexity int) int
 	}
 
 	TerminateInstancePayload struct {
 		Instance func(childComplexity int) int
 		Revision func(childComplexity int) int
+	}
+
+	TimelineConnection struct {
+		Edges    func(childComplexity int) int
+		PageInfo func(childComplexity int) int
+	}
+
+	TimelineEdge struct {
+		Cursor func(childComplexity int) int
+		Node   func(childComplexity int) int
+	}
+
+	TimelineEntry struct {
+		At     func(childComplexity int) int
+		Audit  func(childComplexity int) int
+		Change func(childComplexity int) int
 	}
 
 	TokenUse struct {
@@ -1394,6 +1508,17 @@ type ComplexityRoot struct {
 		DiskMB       func(childComplexity int) int
 		MemoryMB     func(childComplexity int) int
 		MemoryPeakMB func(childComplexity int) int
+	}
+
+	UsageHistory struct {
+		Points func(childComplexity int) int
+		Step   func(childComplexity int) int
+	}
+
+	UsagePoint struct {
+		At         func(childComplexity int) int
+		CPUPercent func(childComplexity int) int
+		MemoryMB   func(childComplexity int) int
 	}
 
 	Verification struct {
@@ -1505,6 +1630,24 @@ type ComplexityRoot struct {
 		Service func(childComplexity int) int
 		Volumes func(childComplexity int) int
 	}
+
+	Why struct {
+		Because      func(childComplexity int) int
+		Cause        func(childComplexity int) int
+		Changes      func(childComplexity int, first *int) int
+		Evidence     func(childComplexity int) int
+		ID           func(childComplexity int) int
+		Kind         func(childComplexity int) int
+		Name         func(childComplexity int) int
+		ProblemCount func(childComplexity int) int
+		Problems     func(childComplexity int, first *int) int
+		Remedies     func(childComplexity int) int
+		Severity     func(childComplexity int) int
+		Stale        func(childComplexity int) int
+		State        func(childComplexity int) int
+		Summary      func(childComplexity int) int
+		Well         func(childComplexity int) int
+	}
 }
 
 // endregion ***************************** api!.gotpl *****************************
@@ -1521,6 +1664,11 @@ type AppResolver interface {
 	VolumeRecords(ctx context.Context, obj *muster.App) ([]*muster.VolumeRecord, error)
 	Releases(ctx context.Context, obj *muster.App) ([]*muster.Release, error)
 	Services(ctx context.Context, obj *muster.App) ([]*muster.Service, error)
+
+	Why(ctx context.Context, obj *muster.App) (*muster.Why, error)
+}
+type ClusterHealthResolver interface {
+	Why(ctx context.Context, obj *muster.ClusterHealth) (*muster.Why, error)
 }
 type ImageResolver interface {
 	SharedSize(ctx context.Context, obj *muster.Image) (int64, error)
@@ -1534,6 +1682,7 @@ type InstanceResolver interface {
 	Usage(ctx context.Context, obj *muster.Instance) (*muster.Usage, error)
 
 	Changes(ctx context.Context, obj *muster.Instance, first *int) ([]*muster.Change, error)
+	Why(ctx context.Context, obj *muster.Instance) (*muster.Why, error)
 }
 type JoinTokenResolver interface {
 	Role(ctx context.Context, obj *muster.JoinToken) (*muster.NodeRole, error)
@@ -1614,6 +1763,7 @@ type NodeResolver interface {
 	Usage(ctx context.Context, obj *muster.Node) (*muster.Usage, error)
 	Instances(ctx context.Context, obj *muster.Node, first *int, after *string) (*muster.InstanceConnection, error)
 	Changes(ctx context.Context, obj *muster.Node, first *int) ([]*muster.Change, error)
+	Why(ctx context.Context, obj *muster.Node) (*muster.Why, error)
 }
 type QueryResolver interface {
 	Node(ctx context.Context, id string) (*muster.Node, error)
@@ -1649,6 +1799,11 @@ type QueryResolver interface {
 	Assignments(ctx context.Context, uid string, incarnation int64) (*muster.Assignments, error)
 	Peers(ctx context.Context, uid string, incarnation int64) (*muster.Peers, error)
 	PeerChanges(ctx context.Context, uid string, incarnation int64, since string) (*muster.PeerChanges, error)
+	Why(ctx context.Context, id *string, lookUpTag *bool) (*muster.Why, error)
+	UsageHistory(ctx context.Context, id string, span *time.Duration) (*muster.UsageHistory, error)
+	StateAt(ctx context.Context, cursor *muster.Cursor, time *time.Time) (*muster.PastState, error)
+	Difference(ctx context.Context, from muster.Moment, to *muster.Moment, first *int, after *string) (*muster.DifferenceConnection, error)
+	Timeline(ctx context.Context, filter *muster.TimelineFilter, first *int, after *string) (*muster.TimelineConnection, error)
 }
 type RegistrationResolver interface {
 	TTL(ctx context.Context, obj *muster.Entry) (string, error)
@@ -1670,6 +1825,23 @@ type ServiceResolver interface {
 	UnhealthyBecause(ctx context.Context, obj *muster.Service) (*muster.Evidence, error)
 
 	Changes(ctx context.Context, obj *muster.Service, first *int) ([]*muster.Change, error)
+
+	Why(ctx context.Context, obj *muster.Service) (*muster.Why, error)
+}
+type StateResolver interface {
+	Node(ctx context.Context, obj *muster.PastState, id string) (*muster.Node, error)
+	Nodes(ctx context.Context, obj *muster.PastState, filter *muster.NodeFilter, first *int, after *string) (*muster.NodeConnection, error)
+	Instance(ctx context.Context, obj *muster.PastState, id string) (*muster.Instance, error)
+	Instances(ctx context.Context, obj *muster.PastState, filter *muster.InstanceFilter, first *int, after *string) (*muster.InstanceConnection, error)
+	Service(ctx context.Context, obj *muster.PastState, id string) (*muster.Service, error)
+	Services(ctx context.Context, obj *muster.PastState, filter *muster.ServiceFilter, first *int, after *string) (*muster.ServiceConnection, error)
+	App(ctx context.Context, obj *muster.PastState, id string) (*muster.App, error)
+	Apps(ctx context.Context, obj *muster.PastState, filter *muster.AppFilter, first *int, after *string) (*muster.AppConnection, error)
+	Volumes(ctx context.Context, obj *muster.PastState, nodeID *string, first *int, after *string) (*muster.VolumeConnection, error)
+	VolumeRecords(ctx context.Context, obj *muster.PastState, first *int, after *string) (*muster.VolumeRecordConnection, error)
+	VolumeJobs(ctx context.Context, obj *muster.PastState, first *int, after *string) (*muster.VolumeJobConnection, error)
+	Why(ctx context.Context, obj *muster.PastState, id *string) (*muster.Why, error)
+	UsageHistory(ctx context.Context, obj *muster.PastState, id string, span *time.Duration) (*muster.UsageHistory, error)
 }
 type SubscriptionResolver interface {
 	HealthChanges(ctx context.Context, since *muster.Cursor, initial *bool, filter *muster.HealthFilter) (<-chan *muster.Event, error)
@@ -1681,11 +1853,20 @@ type SubscriptionResolver interface {
 	InstanceLogs(ctx context.Context, id string, after *string, tail *int, follow *bool) (<-chan *muster.LogPiece, error)
 	ServiceLogs(ctx context.Context, id string, after *string, tail *int, follow *bool) (<-chan *muster.LogPiece, error)
 	AgentRequests(ctx context.Context, uid string, incarnation int64) (<-chan *muster.AgentRequest, error)
+	Overview(ctx context.Context, after *muster.Cursor, at *time.Time) (<-chan *muster.Overview, error)
+	UsageHistory(ctx context.Context, id string, span *time.Duration) (<-chan *muster.UsageHistory, error)
 }
 type VolumeResolver interface {
 	Node(ctx context.Context, obj *muster.Volume) (*muster.Node, error)
 
 	Instances(ctx context.Context, obj *muster.Volume) ([]*muster.Instance, error)
+}
+type WhyResolver interface {
+	Cause(ctx context.Context, obj *muster.Why) (*muster.Change, error)
+
+	Problems(ctx context.Context, obj *muster.Why, first *int) ([]*muster.Why, error)
+
+	Changes(ctx context.Context, obj *muster.Why, first *int) ([]*muster.Change, error)
 }
 
 // endregion ************************** generated!.gotpl **************************
@@ -2000,6 +2181,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.App.WaitingReplicas(childComplexity), true
+	case "App.why":
+		if e.ComplexityRoot.App.Why == nil {
+			break
+		}
+
+		return e.ComplexityRoot.App.Why(childComplexity), true
 
 	case "AppChange.actor":
 		if e.ComplexityRoot.AppChange.Actor == nil {
@@ -2629,6 +2816,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Change.ObjectID(childComplexity), true
+	case "Change.objectName":
+		if e.ComplexityRoot.Change.ObjectName == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Change.ObjectName(childComplexity), true
 	case "Change.previousRevision":
 		if e.ComplexityRoot.Change.PreviousRevision == nil {
 			break
@@ -2917,6 +3110,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ClusterHealth.Status(childComplexity), true
+	case "ClusterHealth.why":
+		if e.ComplexityRoot.ClusterHealth.Why == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ClusterHealth.Why(childComplexity), true
 
 	case "Condition.name":
 		if e.ComplexityRoot.Condition.Name == nil {
@@ -3000,6 +3199,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.CreateJoinTokenPayload.Text(childComplexity), true
 
+	case "CreateSignInPayload.consolePath":
+		if e.ComplexityRoot.CreateSignInPayload.ConsolePath == nil {
+			break
+		}
+
+		return e.ComplexityRoot.CreateSignInPayload.ConsolePath(childComplexity), true
 	case "CreateSignInPayload.expiresAt":
 		if e.ComplexityRoot.CreateSignInPayload.ExpiresAt == nil {
 			break
@@ -3088,6 +3293,63 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.DeregisterPayload.Revision(childComplexity), true
+
+	case "Difference.after":
+		if e.ComplexityRoot.Difference.After == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Difference.After(childComplexity), true
+	case "Difference.before":
+		if e.ComplexityRoot.Difference.Before == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Difference.Before(childComplexity), true
+	case "Difference.fields":
+		if e.ComplexityRoot.Difference.Fields == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Difference.Fields(childComplexity), true
+	case "Difference.kind":
+		if e.ComplexityRoot.Difference.Kind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Difference.Kind(childComplexity), true
+
+	case "DifferenceConnection.edges":
+		if e.ComplexityRoot.DifferenceConnection.Edges == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DifferenceConnection.Edges(childComplexity), true
+	case "DifferenceConnection.pageInfo":
+		if e.ComplexityRoot.DifferenceConnection.PageInfo == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DifferenceConnection.PageInfo(childComplexity), true
+	case "DifferenceConnection.totalCount":
+		if e.ComplexityRoot.DifferenceConnection.TotalCount == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DifferenceConnection.TotalCount(childComplexity), true
+
+	case "DifferenceEdge.cursor":
+		if e.ComplexityRoot.DifferenceEdge.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DifferenceEdge.Cursor(childComplexity), true
+	case "DifferenceEdge.node":
+		if e.ComplexityRoot.DifferenceEdge.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DifferenceEdge.Node(childComplexity), true
 
 	case "Drain.deadline":
 		if e.ComplexityRoot.Drain.Deadline == nil {
@@ -3878,6 +4140,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Instance.Volumes(childComplexity), true
+	case "Instance.why":
+		if e.ComplexityRoot.Instance.Why == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Instance.Why(childComplexity), true
 
 	case "InstanceChange.actor":
 		if e.ComplexityRoot.InstanceChange.Actor == nil {
@@ -5221,6 +5489,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Node.Volumes(childComplexity), true
+	case "Node.why":
+		if e.ComplexityRoot.Node.Why == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Node.Why(childComplexity), true
 
 	case "NodeChange.actor":
 		if e.ComplexityRoot.NodeChange.Actor == nil {
@@ -5400,6 +5674,61 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.OCIImage.Reference(childComplexity), true
+
+	case "Overview.accessChanged":
+		if e.ComplexityRoot.Overview.AccessChanged == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Overview.AccessChanged(childComplexity), true
+	case "Overview.at":
+		if e.ComplexityRoot.Overview.At == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Overview.At(childComplexity), true
+	case "Overview.changes":
+		if e.ComplexityRoot.Overview.Changes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Overview.Changes(childComplexity), true
+	case "Overview.cursor":
+		if e.ComplexityRoot.Overview.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Overview.Cursor(childComplexity), true
+	case "Overview.gap":
+		if e.ComplexityRoot.Overview.Gap == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Overview.Gap(childComplexity), true
+	case "Overview.removed":
+		if e.ComplexityRoot.Overview.Removed == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Overview.Removed(childComplexity), true
+	case "Overview.reset":
+		if e.ComplexityRoot.Overview.Reset == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Overview.Reset(childComplexity), true
+	case "Overview.updated":
+		if e.ComplexityRoot.Overview.Updated == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Overview.Updated(childComplexity), true
+	case "Overview.why":
+		if e.ComplexityRoot.Overview.Why == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Overview.Why(childComplexity), true
 
 	case "PageInfo.endCursor":
 		if e.ComplexityRoot.PageInfo.EndCursor == nil {
@@ -5655,6 +5984,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.ClusterHealth(childComplexity), true
+	case "Query.difference":
+		if e.ComplexityRoot.Query.Difference == nil {
+			break
+		}
+
+		args, err := ec.field_Query_difference_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.Difference(childComplexity, args["from"].(muster.Moment), args["to"].(*muster.Moment), args["first"].(*int), args["after"].(*string)), true
 	case "Query.image":
 		if e.ComplexityRoot.Query.Image == nil {
 			break
@@ -5834,6 +6174,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Services(childComplexity, args["filter"].(*muster.ServiceFilter), args["first"].(*int), args["after"].(*string)), true
+	case "Query.stateAt":
+		if e.ComplexityRoot.Query.StateAt == nil {
+			break
+		}
+
+		args, err := ec.field_Query_stateAt_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.StateAt(childComplexity, args["cursor"].(*muster.Cursor), args["time"].(*time.Time)), true
 	case "Query.storedLayers":
 		if e.ComplexityRoot.Query.StoredLayers == nil {
 			break
@@ -5845,6 +6196,28 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.StoredLayers(childComplexity, args["digests"].([]string)), true
+	case "Query.timeline":
+		if e.ComplexityRoot.Query.Timeline == nil {
+			break
+		}
+
+		args, err := ec.field_Query_timeline_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.Timeline(childComplexity, args["filter"].(*muster.TimelineFilter), args["first"].(*int), args["after"].(*string)), true
+	case "Query.usageHistory":
+		if e.ComplexityRoot.Query.UsageHistory == nil {
+			break
+		}
+
+		args, err := ec.field_Query_usageHistory_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.UsageHistory(childComplexity, args["id"].(string), args["span"].(*time.Duration)), true
 	case "Query.volumeJob":
 		if e.ComplexityRoot.Query.VolumeJob == nil {
 			break
@@ -5906,6 +6279,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.Whoami(childComplexity), true
+	case "Query.why":
+		if e.ComplexityRoot.Query.Why == nil {
+			break
+		}
+
+		args, err := ec.field_Query_why_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Query.Why(childComplexity, args["id"].(*string), args["lookUpTag"].(*bool)), true
 
 	case "RecoverAppPayload.app":
 		if e.ComplexityRoot.RecoverAppPayload.App == nil {
@@ -6519,6 +6903,55 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ReleaseSpec.Volumes(childComplexity), true
+
+	case "Remedy.affects":
+		if e.ComplexityRoot.Remedy.Affects == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Remedy.Affects(childComplexity), true
+	case "Remedy.command":
+		if e.ComplexityRoot.Remedy.Command == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Remedy.Command(childComplexity), true
+	case "Remedy.host":
+		if e.ComplexityRoot.Remedy.Host == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Remedy.Host(childComplexity), true
+	case "Remedy.mutation":
+		if e.ComplexityRoot.Remedy.Mutation == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Remedy.Mutation(childComplexity), true
+	case "Remedy.object":
+		if e.ComplexityRoot.Remedy.Object == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Remedy.Object(childComplexity), true
+	case "Remedy.requires":
+		if e.ComplexityRoot.Remedy.Requires == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Remedy.Requires(childComplexity), true
+	case "Remedy.text":
+		if e.ComplexityRoot.Remedy.Text == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Remedy.Text(childComplexity), true
+	case "Remedy.title":
+		if e.ComplexityRoot.Remedy.Title == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Remedy.Title(childComplexity), true
 
 	case "RemoveAppPayload.app":
 		if e.ComplexityRoot.RemoveAppPayload.App == nil {
@@ -7247,6 +7680,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Service.User(childComplexity), true
+	case "Service.why":
+		if e.ComplexityRoot.Service.Why == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Service.Why(childComplexity), true
 	case "Service.withheld":
 		if e.ComplexityRoot.Service.Withheld == nil {
 			break
@@ -7550,6 +7989,162 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.StartServicePayload.Service(childComplexity), true
 
+	case "State.app":
+		if e.ComplexityRoot.State.App == nil {
+			break
+		}
+
+		args, err := ec.field_State_app_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.App(childComplexity, args["id"].(string)), true
+	case "State.apps":
+		if e.ComplexityRoot.State.Apps == nil {
+			break
+		}
+
+		args, err := ec.field_State_apps_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.Apps(childComplexity, args["filter"].(*muster.AppFilter), args["first"].(*int), args["after"].(*string)), true
+	case "State.at":
+		if e.ComplexityRoot.State.At == nil {
+			break
+		}
+
+		return e.ComplexityRoot.State.At(childComplexity), true
+	case "State.cursor":
+		if e.ComplexityRoot.State.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.State.Cursor(childComplexity), true
+	case "State.instance":
+		if e.ComplexityRoot.State.Instance == nil {
+			break
+		}
+
+		args, err := ec.field_State_instance_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.Instance(childComplexity, args["id"].(string)), true
+	case "State.instances":
+		if e.ComplexityRoot.State.Instances == nil {
+			break
+		}
+
+		args, err := ec.field_State_instances_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.Instances(childComplexity, args["filter"].(*muster.InstanceFilter), args["first"].(*int), args["after"].(*string)), true
+	case "State.node":
+		if e.ComplexityRoot.State.Node == nil {
+			break
+		}
+
+		args, err := ec.field_State_node_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.Node(childComplexity, args["id"].(string)), true
+	case "State.nodes":
+		if e.ComplexityRoot.State.Nodes == nil {
+			break
+		}
+
+		args, err := ec.field_State_nodes_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.Nodes(childComplexity, args["filter"].(*muster.NodeFilter), args["first"].(*int), args["after"].(*string)), true
+	case "State.service":
+		if e.ComplexityRoot.State.Service == nil {
+			break
+		}
+
+		args, err := ec.field_State_service_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.Service(childComplexity, args["id"].(string)), true
+	case "State.services":
+		if e.ComplexityRoot.State.Services == nil {
+			break
+		}
+
+		args, err := ec.field_State_services_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.Services(childComplexity, args["filter"].(*muster.ServiceFilter), args["first"].(*int), args["after"].(*string)), true
+	case "State.usageHistory":
+		if e.ComplexityRoot.State.UsageHistory == nil {
+			break
+		}
+
+		args, err := ec.field_State_usageHistory_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.UsageHistory(childComplexity, args["id"].(string), args["span"].(*time.Duration)), true
+	case "State.volumeJobs":
+		if e.ComplexityRoot.State.VolumeJobs == nil {
+			break
+		}
+
+		args, err := ec.field_State_volumeJobs_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.VolumeJobs(childComplexity, args["first"].(*int), args["after"].(*string)), true
+	case "State.volumeRecords":
+		if e.ComplexityRoot.State.VolumeRecords == nil {
+			break
+		}
+
+		args, err := ec.field_State_volumeRecords_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.VolumeRecords(childComplexity, args["first"].(*int), args["after"].(*string)), true
+	case "State.volumes":
+		if e.ComplexityRoot.State.Volumes == nil {
+			break
+		}
+
+		args, err := ec.field_State_volumes_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.Volumes(childComplexity, args["nodeId"].(*string), args["first"].(*int), args["after"].(*string)), true
+	case "State.why":
+		if e.ComplexityRoot.State.Why == nil {
+			break
+		}
+
+		args, err := ec.field_State_why_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.State.Why(childComplexity, args["id"].(*string)), true
+
 	case "StatusCount.count":
 		if e.ComplexityRoot.StatusCount.Count == nil {
 			break
@@ -7668,6 +8263,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Subscription.NodeChanges(childComplexity, args["since"].(*muster.Cursor), args["initial"].(*bool), args["filter"].(*muster.NodeFilter)), true
+	case "Subscription.overview":
+		if e.ComplexityRoot.Subscription.Overview == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_overview_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.Overview(childComplexity, args["after"].(*muster.Cursor), args["at"].(*time.Time)), true
 	case "Subscription.registrationChanges":
 		if e.ComplexityRoot.Subscription.RegistrationChanges == nil {
 			break
@@ -7701,6 +8307,132 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Subscription.ServiceLogs(childComplexity, args["id"].(string), args["after"].(*string), args["tail"].(*int), args["follow"].(*bool)), true
+	case "Subscription.usageHistory":
+		if e.ComplexityRoot.Subscription.UsageHistory == nil {
+			break
+		}
+
+		args, err := ec.field_Subscription_usageHistory_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Subscription.UsageHistory(childComplexity, args["id"].(string), args["span"].(*time.Duration)), true
+
+	case "Summary.address":
+		if e.ComplexityRoot.Summary.Address == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.Address(childComplexity), true
+	case "Summary.appId":
+		if e.ComplexityRoot.Summary.AppID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.AppID(childComplexity), true
+	case "Summary.cpuCapacity":
+		if e.ComplexityRoot.Summary.CPUCapacity == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.CPUCapacity(childComplexity), true
+	case "Summary.cpuPercent":
+		if e.ComplexityRoot.Summary.CPUPercent == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.CPUPercent(childComplexity), true
+	case "Summary.count":
+		if e.ComplexityRoot.Summary.Count == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.Count(childComplexity), true
+	case "Summary.id":
+		if e.ComplexityRoot.Summary.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.ID(childComplexity), true
+	case "Summary.image":
+		if e.ComplexityRoot.Summary.Image == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.Image(childComplexity), true
+	case "Summary.instanceId":
+		if e.ComplexityRoot.Summary.InstanceID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.InstanceID(childComplexity), true
+	case "Summary.kind":
+		if e.ComplexityRoot.Summary.Kind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.Kind(childComplexity), true
+	case "Summary.memoryCapacityMb":
+		if e.ComplexityRoot.Summary.MemoryCapacityMB == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.MemoryCapacityMB(childComplexity), true
+	case "Summary.memoryMb":
+		if e.ComplexityRoot.Summary.MemoryMB == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.MemoryMB(childComplexity), true
+	case "Summary.name":
+		if e.ComplexityRoot.Summary.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.Name(childComplexity), true
+	case "Summary.nodeId":
+		if e.ComplexityRoot.Summary.NodeID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.NodeID(childComplexity), true
+	case "Summary.ready":
+		if e.ComplexityRoot.Summary.Ready == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.Ready(childComplexity), true
+	case "Summary.reason":
+		if e.ComplexityRoot.Summary.Reason == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.Reason(childComplexity), true
+	case "Summary.release":
+		if e.ComplexityRoot.Summary.Release == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.Release(childComplexity), true
+	case "Summary.severity":
+		if e.ComplexityRoot.Summary.Severity == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.Severity(childComplexity), true
+	case "Summary.stale":
+		if e.ComplexityRoot.Summary.Stale == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.Stale(childComplexity), true
+	case "Summary.state":
+		if e.ComplexityRoot.Summary.State == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Summary.State(childComplexity), true
 
 	case "TerminateInstancePayload.instance":
 		if e.ComplexityRoot.TerminateInstancePayload.Instance == nil {
@@ -7714,6 +8446,51 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.TerminateInstancePayload.Revision(childComplexity), true
+
+	case "TimelineConnection.edges":
+		if e.ComplexityRoot.TimelineConnection.Edges == nil {
+			break
+		}
+
+		return e.ComplexityRoot.TimelineConnection.Edges(childComplexity), true
+	case "TimelineConnection.pageInfo":
+		if e.ComplexityRoot.TimelineConnection.PageInfo == nil {
+			break
+		}
+
+		return e.ComplexityRoot.TimelineConnection.PageInfo(childComplexity), true
+
+	case "TimelineEdge.cursor":
+		if e.ComplexityRoot.TimelineEdge.Cursor == nil {
+			break
+		}
+
+		return e.ComplexityRoot.TimelineEdge.Cursor(childComplexity), true
+	case "TimelineEdge.node":
+		if e.ComplexityRoot.TimelineEdge.Node == nil {
+			break
+		}
+
+		return e.ComplexityRoot.TimelineEdge.Node(childComplexity), true
+
+	case "TimelineEntry.at":
+		if e.ComplexityRoot.TimelineEntry.At == nil {
+			break
+		}
+
+		return e.ComplexityRoot.TimelineEntry.At(childComplexity), true
+	case "TimelineEntry.audit":
+		if e.ComplexityRoot.TimelineEntry.Audit == nil {
+			break
+		}
+
+		return e.ComplexityRoot.TimelineEntry.Audit(childComplexity), true
+	case "TimelineEntry.change":
+		if e.ComplexityRoot.TimelineEntry.Change == nil {
+			break
+		}
+
+		return e.ComplexityRoot.TimelineEntry.Change(childComplexity), true
 
 	case "TokenUse.addr":
 		if e.ComplexityRoot.TokenUse.Addr == nil {
@@ -7789,6 +8566,38 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Usage.MemoryPeakMB(childComplexity), true
+
+	case "UsageHistory.points":
+		if e.ComplexityRoot.UsageHistory.Points == nil {
+			break
+		}
+
+		return e.ComplexityRoot.UsageHistory.Points(childComplexity), true
+	case "UsageHistory.step":
+		if e.ComplexityRoot.UsageHistory.Step == nil {
+			break
+		}
+
+		return e.ComplexityRoot.UsageHistory.Step(childComplexity), true
+
+	case "UsagePoint.at":
+		if e.ComplexityRoot.UsagePoint.At == nil {
+			break
+		}
+
+		return e.ComplexityRoot.UsagePoint.At(childComplexity), true
+	case "UsagePoint.cpuPercent":
+		if e.ComplexityRoot.UsagePoint.CPUPercent == nil {
+			break
+		}
+
+		return e.ComplexityRoot.UsagePoint.CPUPercent(childComplexity), true
+	case "UsagePoint.memoryMb":
+		if e.ComplexityRoot.UsagePoint.MemoryMB == nil {
+			break
+		}
+
+		return e.ComplexityRoot.UsagePoint.MemoryMB(childComplexity), true
 
 	case "Verification.at":
 		if e.ComplexityRoot.Verification.At == nil {
@@ -8195,6 +9004,107 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.VolumeTask.Volumes(childComplexity), true
 
+	case "Why.because":
+		if e.ComplexityRoot.Why.Because == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.Because(childComplexity), true
+	case "Why.cause":
+		if e.ComplexityRoot.Why.Cause == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.Cause(childComplexity), true
+	case "Why.changes":
+		if e.ComplexityRoot.Why.Changes == nil {
+			break
+		}
+
+		args, err := ec.field_Why_changes_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Why.Changes(childComplexity, args["first"].(*int)), true
+	case "Why.evidence":
+		if e.ComplexityRoot.Why.Evidence == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.Evidence(childComplexity), true
+	case "Why.id":
+		if e.ComplexityRoot.Why.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.ID(childComplexity), true
+	case "Why.kind":
+		if e.ComplexityRoot.Why.Kind == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.Kind(childComplexity), true
+	case "Why.name":
+		if e.ComplexityRoot.Why.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.Name(childComplexity), true
+	case "Why.problemCount":
+		if e.ComplexityRoot.Why.ProblemCount == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.ProblemCount(childComplexity), true
+	case "Why.problems":
+		if e.ComplexityRoot.Why.Problems == nil {
+			break
+		}
+
+		args, err := ec.field_Why_problems_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Why.Problems(childComplexity, args["first"].(*int)), true
+	case "Why.remedies":
+		if e.ComplexityRoot.Why.Remedies == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.Remedies(childComplexity), true
+	case "Why.severity":
+		if e.ComplexityRoot.Why.Severity == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.Severity(childComplexity), true
+	case "Why.stale":
+		if e.ComplexityRoot.Why.Stale == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.Stale(childComplexity), true
+	case "Why.state":
+		if e.ComplexityRoot.Why.State == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.State(childComplexity), true
+	case "Why.summary":
+		if e.ComplexityRoot.Why.Summary == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.Summary(childComplexity), true
+	case "Why.well":
+		if e.ComplexityRoot.Why.Well == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Why.Well(childComplexity), true
+
 	}
 	return 0, false
 }
@@ -8233,6 +9143,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("LoginRegistryInput", ec.unmarshalInputLoginRegistryInput),
 			graphql.NewInputUnmarshaler("LogoutRegistryInput", ec.unmarshalInputLogoutRegistryInput),
 			graphql.NewInputUnmarshaler("MachineUsageInput", ec.unmarshalInputMachineUsageInput),
+			graphql.NewInputUnmarshaler("Moment", ec.unmarshalInputMoment),
 			graphql.NewInputUnmarshaler("NodeConditionInput", ec.unmarshalInputNodeConditionInput),
 			graphql.NewInputUnmarshaler("NodeFilter", ec.unmarshalInputNodeFilter),
 			graphql.NewInputUnmarshaler("PauseRolloutInput", ec.unmarshalInputPauseRolloutInput),
@@ -8278,6 +9189,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("StopInstanceInput", ec.unmarshalInputStopInstanceInput),
 			graphql.NewInputUnmarshaler("StopServiceInput", ec.unmarshalInputStopServiceInput),
 			graphql.NewInputUnmarshaler("TerminateInstanceInput", ec.unmarshalInputTerminateInstanceInput),
+			graphql.NewInputUnmarshaler("TimelineFilter", ec.unmarshalInputTimelineFilter),
 			graphql.NewInputUnmarshaler("UncordonNodeInput", ec.unmarshalInputUncordonNodeInput),
 			graphql.NewInputUnmarshaler("UsageInput", ec.unmarshalInputUsageInput),
 			graphql.NewInputUnmarshaler("VerifyFeedInput", ec.unmarshalInputVerifyFeedInput),
@@ -8713,6 +9625,50 @@ type Query {
     "The tag of the peers that the agent has."
     since: String!
   ): PeerChanges @auth(requires: NODE)
+  "Explains a node, an instance, a service, an app or the cluster. Null if the object does not exist."
+  why(
+    "The id or name of the object. Without it, the cluster."
+    id: ID
+    "Also ask the registry of the object's image whether its tag has moved. This takes up to 3 s."
+    lookUpTag: Boolean = false
+  ): Why @auth(requires: VIEWER)
+  "Returns the resource usage of an object over time. The server keeps it in memory only, so a restart loses it."
+  usageHistory(
+    "The id or name of a node, an instance or an app. For a service, the usage is that of its instance."
+    id: ID!
+    "How far to look back, at most 24h."
+    span: Duration = "1h"
+  ): UsageHistory @auth(requires: VIEWER)
+  """
+  Returns the cluster as it was, rebuilt from the change log. Give either a cursor or a time.
+  COMPACTED: the log no longer reaches back so far.
+  """
+  stateAt(
+    "The state after the change with this cursor."
+    cursor: Cursor
+    "The state at this time."
+    time: Time
+  ): State @auth(requires: VIEWER)
+  "Lists the objects that differ between two moments. COMPACTED: the change log no longer reaches back so far."
+  difference(
+    "The moment to compare from."
+    from: Moment!
+    "The moment to compare with. Without it, the present."
+    to: Moment
+    "The number of results, 1 to 100."
+    first: Int = 20
+    "Continue after this cursor of an edge."
+    after: String
+  ): DifferenceConnection @auth(requires: VIEWER)
+  "Lists changes and audit entries together, newest first. Only an ADMIN gets audit entries."
+  timeline(
+    "Return only entries that match every given field."
+    filter: TimelineFilter
+    "The number of results, 1 to 100."
+    first: Int = 20
+    "Continue after this cursor of an edge."
+    after: String
+  ): TimelineConnection @auth(requires: VIEWER)
 }
 
 "Write operations."
@@ -9170,6 +10126,24 @@ type Subscription {
     "The incarnation that the agent registered with."
     incarnation: Int64!
   ): AgentRequest @auth(requires: NODE)
+  """
+  Streams a summary of each node, instance, service and app, and then each summary that differs: also when the cause
+  is another object, or time. Events combine what happened within up to 400 ms. They also carry the problems of the
+  cluster, and every change in order and once.
+  """
+  overview(
+    "The last cursor of an earlier subscription. The summaries start anew, and ` + "`" + `changes` + "`" + ` continues after it."
+    after: Cursor
+    "Send the summaries as they were at this time, and complete."
+    at: Time
+  ): Overview @auth(requires: VIEWER)
+  "Streams the result of the query ` + "`" + `usageHistory` + "`" + `, now and every 10 s."
+  usageHistory(
+    "The id or name of a node, an instance, a service or an app."
+    id: ID!
+    "How far to look back, at most 24h."
+    span: Duration = "1h"
+  ): UsageHistory @auth(requires: VIEWER)
 }
 
 # --- nodes -----------------------------------------------------------------
@@ -9288,6 +10262,8 @@ type Node {
     "The maximum number of results, from 1 to 100; 10 by default."
     first: Int = 10
   ): [Change!]!
+  "Explains the present state of the node, and what to do about it."
+  why: Why!
 }
 
 "A problem of a node that does not make it UNHEALTHY."
@@ -9536,6 +10512,8 @@ type Instance {
     "The maximum number of results, from 1 to 100; 10 by default."
     first: Int = 10
   ): [Change!]!
+  "Explains the present state of the instance, and what to do about it."
+  why: Why!
 }
 
 "The reason why a node does not accept an instance."
@@ -9668,6 +10646,8 @@ type Change {
   app: App
   "The release at this revision; null for other kinds."
   release: Release
+  "The name of the object for people; for a node, its id instead of its uid."
+  objectName: String!
 }
 
 "A page of the change log."
@@ -9974,6 +10954,8 @@ type Service {
   stopSignal: String!
   "Its place in an app; null for a service that was deployed directly."
   replica: Replica
+  "Explains the present state of the service, and what to do about it."
+  why: Why!
 }
 
 "The protocol of a published port."
@@ -10538,6 +11520,8 @@ type App {
   createdAt: Time!
   "The revision of its last change."
   revision: Int64!
+  "Explains the present state of the app, and what to do about it."
+  why: Why!
 }
 
 "How the replicas of an app are replaced."
@@ -11540,6 +12524,8 @@ type ClusterHealth {
   revision: Int64!
   "The last completed backup of the server; null if there is none."
   lastBackup: Backup
+  "Lists the problems of the cluster, including those of apps and services, each with its remedies."
+  why: Why!
 }
 
 "A reason why the cluster is DEGRADED, with the affected objects."
@@ -12777,6 +13763,8 @@ type CreateSignInPayload {
   path: String!
   "The time at which the code expires."
   expiresAt: Time!
+  "The path of the console with the same code. Only one of the two paths can be used."
+  consolePath: String!
 }
 
 "An attempt to change something. Heartbeats and reports of nodes are not recorded."
@@ -13248,6 +14236,365 @@ input VolumeResultInput {
   "Its backups, newest first, at most 256."
   backups: [VolumeBackupInput!]
 }
+
+"How much attention an object needs."
+enum Severity {
+  "It works."
+  OK
+  "It does not run or takes no work, on purpose."
+  IDLE
+  "It is starting, ending or being updated, without a sign of trouble."
+  BUSY
+  "It works in part, or waits for a decision."
+  WARNING
+  "It does not work."
+  CRITICAL
+}
+
+"""
+The explanation of an object's state. ` + "`" + `muster why` + "`" + ` and the console show it. Its sentences are for people, and their
+wording may change. In a subscription and in a ` + "`" + `Change` + "`" + `, other objects and heartbeats count as they are now.
+"""
+type Why {
+  "The kind of the object. CLUSTER is the cluster itself or one of its conditions."
+  kind: ChangeKind!
+  "The id of the object. Empty for the cluster."
+  id: ID!
+  "The name of the object."
+  name: String!
+  "Status and health in one word, such as HEALTHY, STARTING, DEGRADED, UNREACHABLE or STUCK. More words may be added."
+  state: String!
+  "How much attention the object needs."
+  severity: Severity!
+  "Whether its node is silent, so that its status is what the node said last."
+  stale: Boolean!
+  "Whether it runs as it should, on a node without problems."
+  well: Boolean!
+  "The state in one sentence."
+  summary: String!
+  "The reasons, one sentence each. Output that a sentence quotes follows on further lines."
+  because: [String!]!
+  "What was observed. Null if the object is healthy."
+  evidence: Evidence
+  "The change that caused the state. It may be one of the object's node, instance, replica or release."
+  cause: Change
+  "What an operator can do, in the order in which to try it."
+  remedies: [Remedy!]!
+  "Of the cluster: its problems, worst first. A silent node stands for its instances, and an app for its replicas."
+  problems(
+    "The number of problems, 1 to 100."
+    first: Int = 20
+  ): [Why!]!
+  "Of the cluster: the number of all its problems."
+  problemCount: Int!
+  "The latest changes of the object, newest first."
+  changes(
+    "The number of changes, 1 to 100."
+    first: Int = 10
+  ): [Change!]!
+}
+
+"Something that an operator can do about the state of an object."
+type Remedy {
+  "A few words for a button."
+  title: String!
+  "The advice as a sentence."
+  text: String!
+  "The remedy as a shell command. Empty if there is none."
+  command: String!
+  "The machine on which to run the command, as root. Empty: wherever muster is logged in."
+  host: String!
+  "The remedy as a complete GraphQL mutation. Empty if the API cannot do it."
+  mutation: String!
+  "The role that the mutation needs. Null without a mutation."
+  requires: Role
+  "What the mutation ends, replaces or deletes. If it is not empty, ask before sending the mutation."
+  affects: String!
+  "The id of a node, instance, service or app whose explanation or output says more. Empty if there is none."
+  object: ID!
+}
+
+"One line about a node, an instance, a service or an app. Fields that do not apply are empty or 0."
+type Summary {
+  "NODE, INSTANCE, SERVICE or APP."
+  kind: ChangeKind!
+  "The id of the object. It is unique within its kind."
+  id: ID!
+  "The name of the object."
+  name: String!
+  "As ` + "`" + `Why.state` + "`" + `."
+  state: String!
+  "As ` + "`" + `Why.severity` + "`" + `."
+  severity: Severity!
+  "As ` + "`" + `Why.stale` + "`" + `."
+  stale: Boolean!
+  "The main reason for the state."
+  reason: String!
+  "The node of an instance or service."
+  nodeId: ID!
+  "The instance of a service."
+  instanceId: ID!
+  "The app of a replica, and of its instance."
+  appId: ID!
+  "The image of an instance, service or app."
+  image: String!
+  "The address of a node or instance, or the address and port of a service."
+  address: String!
+  "The release of a replica, or the one that an app aims for."
+  release: Int!
+  "The ready replicas of an app."
+  ready: Int!
+  "The wanted replicas of an app, the instances of a node, the services of an instance, or the restarts of a service."
+  count: Int!
+  "The CPU limit of an instance, or what is reserved on a node, in percent of one core."
+  cpuPercent: Int!
+  "What a node offers, in percent of one core."
+  cpuCapacity: Int!
+  "The memory limit of an instance, or what is reserved on a node, in MiB."
+  memoryMb: Int!
+  "What a node offers, in MiB."
+  memoryCapacityMb: Int!
+}
+
+"An event of the subscription ` + "`" + `overview` + "`" + `."
+type Overview {
+  "The time of the server."
+  at: Time!
+  "True in the first event: discard the summaries of an earlier subscription."
+  reset: Boolean!
+  "The cursor to resume after. Null if the next event continues this one."
+  cursor: Cursor
+  "Summaries that are new or differ, at most 500."
+  updated: [Summary!]!
+  "The last summaries of objects that have ended for good."
+  removed: [Summary!]!
+  "The changes since the last event, oldest first, at most 500."
+  changes: [Change!]!
+  "Whether changes before these are missing, because the log no longer has them."
+  gap: Boolean!
+  "Whether an access key or a join token has changed. Always false unless the caller is an ADMIN."
+  accessChanged: Boolean!
+  "The explanation of the cluster. Null if it is as before."
+  why: Why
+}
+
+"""
+The cluster as it was. Fields that lead to other objects stay in that time. The change log has no secrets, output, usage
+or heartbeats, and of the conditions of the cluster only BRAKE, EXPIRY_POSTPONED, RESTORED and those of volumes.
+"""
+type State {
+  "The position in the change log."
+  cursor: Cursor!
+  "The requested time, or else that of the newest change of an object in this state."
+  at: Time!
+  "Returns a node, or null if it does not exist."
+  node(
+    "The id (name) or the uid of the node."
+    id: ID!
+  ): Node
+  "Lists nodes, sorted by id."
+  nodes(
+    "Return only nodes that match every given field."
+    filter: NodeFilter
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): NodeConnection
+  "Returns an instance, or null if it does not exist."
+  instance(
+    "The id or name of the instance, such as ` + "`" + `i-1` + "`" + `."
+    id: ID!
+  ): Instance
+  "Lists instances, sorted by the number in their id."
+  instances(
+    "Return only instances that match every given field."
+    filter: InstanceFilter
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): InstanceConnection
+  "Returns a service, or null if it does not exist."
+  service(
+    "The id or name of the service, such as ` + "`" + `svc-1` + "`" + `."
+    id: ID!
+  ): Service
+  """
+  Lists services, sorted by the number in their id. Removed services are included only if the filter selects their
+  status.
+  """
+  services(
+    "Return only services that match every given field."
+    filter: ServiceFilter
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): ServiceConnection
+  "Returns an app, or null. A key that is limited to some nodes sees no apps."
+  app(
+    "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+    id: ID!
+  ): App
+  "Lists apps, oldest first."
+  apps(
+    "Return only apps that match every given field."
+    filter: AppFilter
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): AppConnection
+  """
+  Lists the volumes of all nodes, sorted by name. A name usually identifies one volume in the cluster; it is ambiguous
+  only if several nodes already had a volume of that name when they joined.
+  """
+  volumes(
+    "Return only volumes on this node: its id or uid."
+    nodeId: ID
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): VolumeConnection
+  "Lists the records of volumes, sorted by name."
+  volumeRecords(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): VolumeRecordConnection
+  "Lists the jobs of volumes, oldest first. Those that have ended are retained as long as terminated instances."
+  volumeJobs(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): VolumeJobConnection
+  "Explains a node, an instance, a service, an app or the cluster. Null if the object does not exist."
+  why(
+    "The id or name of the object. Without it, the cluster."
+    id: ID
+  ): Why
+  "Returns the resource usage of an object over time. The server keeps it in memory only, so a restart loses it."
+  usageHistory(
+    "The id or name of a node, an instance or an app. For a service, the usage is that of its instance."
+    id: ID!
+    "How far to look back, at most 24h."
+    span: Duration = "1h"
+  ): UsageHistory
+}
+
+"A point in the change log. Give exactly one field."
+input Moment {
+  "After the change with this cursor."
+  cursor: Cursor
+  "At this time."
+  time: Time
+}
+
+"How an object differs between two moments."
+enum DifferenceKind {
+  "It exists only at the second moment."
+  ADDED
+  "Some of its fields differ."
+  CHANGED
+  "It exists only at the first moment."
+  DELETED
+}
+
+"An object that differs between two moments."
+type Difference {
+  "How it differs."
+  kind: DifferenceKind!
+  "Its newest change at the first moment, with the whole object. Null if it was ADDED."
+  before: Change
+  "Its newest change at the second moment. Null if it was DELETED."
+  after: Change
+  "The stored fields that differ. Lists are written as JSON. Empty unless it was CHANGED."
+  fields: [FieldChange!]!
+}
+
+"A page of differences."
+type DifferenceConnection {
+  "The differences with their cursors."
+  edges: [DifferenceEdge!]!
+  "Whether more pages exist."
+  pageInfo: PageInfo!
+  "The number of all objects that differ."
+  totalCount: Int!
+}
+
+"A difference with its cursor."
+type DifferenceEdge {
+  "Pass it as ` + "`" + `after` + "`" + ` to continue after this difference."
+  cursor: String!
+  "The difference."
+  node: Difference!
+}
+
+"Selects entries of the timeline."
+input TimelineFilter {
+  "Include changes."
+  changes: Boolean = true
+  "Include audit entries."
+  audit: Boolean = true
+  "Only changes of these kinds, and no audit entries."
+  kinds: [ChangeKind!]
+  "Only entries about the object with this id or name."
+  objectId: ID
+  "Only entries with this text in an id, name, status, action, reason or actor. The case of ASCII letters is ignored."
+  text: String
+  "Only entries from this time on."
+  since: Time
+  "Only entries up to this time."
+  until: Time
+}
+
+"A change or an audit entry."
+type TimelineEntry {
+  "When it happened."
+  at: Time!
+  "The change, or null."
+  change: Change
+  "The audit entry, or null."
+  audit: AuditEntry
+}
+
+"A page of the timeline."
+type TimelineConnection {
+  "The entries with their cursors."
+  edges: [TimelineEdge!]!
+  "Whether more pages exist."
+  pageInfo: PageInfo!
+}
+
+"An entry of the timeline with its cursor."
+type TimelineEdge {
+  "Pass it as ` + "`" + `after` + "`" + ` to continue with older entries."
+  cursor: String!
+  "The entry."
+  node: TimelineEntry!
+}
+
+"The resource usage of an object over time. That of an app is the sum of its replicas."
+type UsageHistory {
+  "The time that a point covers: 10s within the last 10 minutes, 1m within the last hour, and otherwise 10m."
+  step: Duration!
+  "The points, oldest first. A step without a report has none."
+  points: [UsagePoint!]!
+}
+
+"The average usage in one step."
+type UsagePoint {
+  "The beginning of the step."
+  at: Time!
+  "CPU, in percent of one core."
+  cpuPercent: Float!
+  "Memory, in MiB."
+  memoryMb: Int!
+}
 `, BuiltIn: false},
 }
 var parsedSchema = gqlparser.MustLoadSchema(sources...)
@@ -13390,6 +14737,8 @@ func (ec *executionContext) childFields_App(ctx context.Context, field graphql.C
 		return ec.fieldContext_App_createdAt(ctx, field)
 	case "revision":
 		return ec.fieldContext_App_revision(ctx, field)
+	case "why":
+		return ec.fieldContext_App_why(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type App", field.Name)
 }
@@ -13710,6 +15059,8 @@ func (ec *executionContext) childFields_Change(ctx context.Context, field graphq
 		return ec.fieldContext_Change_app(ctx, field)
 	case "release":
 		return ec.fieldContext_Change_release(ctx, field)
+	case "objectName":
+		return ec.fieldContext_Change_objectName(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Change", field.Name)
 }
@@ -13826,6 +15177,8 @@ func (ec *executionContext) childFields_ClusterHealth(ctx context.Context, field
 		return ec.fieldContext_ClusterHealth_revision(ctx, field)
 	case "lastBackup":
 		return ec.fieldContext_ClusterHealth_lastBackup(ctx, field)
+	case "why":
+		return ec.fieldContext_ClusterHealth_why(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ClusterHealth", field.Name)
 }
@@ -13886,6 +15239,8 @@ func (ec *executionContext) childFields_CreateSignInPayload(ctx context.Context,
 		return ec.fieldContext_CreateSignInPayload_path(ctx, field)
 	case "expiresAt":
 		return ec.fieldContext_CreateSignInPayload_expiresAt(ctx, field)
+	case "consolePath":
+		return ec.fieldContext_CreateSignInPayload_consolePath(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type CreateSignInPayload", field.Name)
 }
@@ -13936,6 +15291,42 @@ func (ec *executionContext) childFields_DeregisterPayload(ctx context.Context, f
 		return ec.fieldContext_DeregisterPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type DeregisterPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_Difference(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "kind":
+		return ec.fieldContext_Difference_kind(ctx, field)
+	case "before":
+		return ec.fieldContext_Difference_before(ctx, field)
+	case "after":
+		return ec.fieldContext_Difference_after(ctx, field)
+	case "fields":
+		return ec.fieldContext_Difference_fields(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Difference", field.Name)
+}
+
+func (ec *executionContext) childFields_DifferenceConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "edges":
+		return ec.fieldContext_DifferenceConnection_edges(ctx, field)
+	case "pageInfo":
+		return ec.fieldContext_DifferenceConnection_pageInfo(ctx, field)
+	case "totalCount":
+		return ec.fieldContext_DifferenceConnection_totalCount(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type DifferenceConnection", field.Name)
+}
+
+func (ec *executionContext) childFields_DifferenceEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "cursor":
+		return ec.fieldContext_DifferenceEdge_cursor(ctx, field)
+	case "node":
+		return ec.fieldContext_DifferenceEdge_node(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type DifferenceEdge", field.Name)
 }
 
 func (ec *executionContext) childFields_Drain(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -14296,6 +15687,8 @@ func (ec *executionContext) childFields_Instance(ctx context.Context, field grap
 		return ec.fieldContext_Instance_revision(ctx, field)
 	case "changes":
 		return ec.fieldContext_Instance_changes(ctx, field)
+	case "why":
+		return ec.fieldContext_Instance_why(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Instance", field.Name)
 }
@@ -14622,6 +16015,8 @@ func (ec *executionContext) childFields_Node(ctx context.Context, field graphql.
 		return ec.fieldContext_Node_instances(ctx, field)
 	case "changes":
 		return ec.fieldContext_Node_changes(ctx, field)
+	case "why":
+		return ec.fieldContext_Node_why(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Node", field.Name)
 }
@@ -14712,6 +16107,30 @@ func (ec *executionContext) childFields_OCIImage(ctx context.Context, field grap
 		return ec.fieldContext_OCIImage_layers(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type OCIImage", field.Name)
+}
+
+func (ec *executionContext) childFields_Overview(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "at":
+		return ec.fieldContext_Overview_at(ctx, field)
+	case "reset":
+		return ec.fieldContext_Overview_reset(ctx, field)
+	case "cursor":
+		return ec.fieldContext_Overview_cursor(ctx, field)
+	case "updated":
+		return ec.fieldContext_Overview_updated(ctx, field)
+	case "removed":
+		return ec.fieldContext_Overview_removed(ctx, field)
+	case "changes":
+		return ec.fieldContext_Overview_changes(ctx, field)
+	case "gap":
+		return ec.fieldContext_Overview_gap(ctx, field)
+	case "accessChanged":
+		return ec.fieldContext_Overview_accessChanged(ctx, field)
+	case "why":
+		return ec.fieldContext_Overview_why(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Overview", field.Name)
 }
 
 func (ec *executionContext) childFields_PageInfo(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -15094,6 +16513,28 @@ func (ec *executionContext) childFields_ReleaseSpec(ctx context.Context, field g
 		return ec.fieldContext_ReleaseSpec_drainFor(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ReleaseSpec", field.Name)
+}
+
+func (ec *executionContext) childFields_Remedy(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "title":
+		return ec.fieldContext_Remedy_title(ctx, field)
+	case "text":
+		return ec.fieldContext_Remedy_text(ctx, field)
+	case "command":
+		return ec.fieldContext_Remedy_command(ctx, field)
+	case "host":
+		return ec.fieldContext_Remedy_host(ctx, field)
+	case "mutation":
+		return ec.fieldContext_Remedy_mutation(ctx, field)
+	case "requires":
+		return ec.fieldContext_Remedy_requires(ctx, field)
+	case "affects":
+		return ec.fieldContext_Remedy_affects(ctx, field)
+	case "object":
+		return ec.fieldContext_Remedy_object(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Remedy", field.Name)
 }
 
 func (ec *executionContext) childFields_RemoveAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -15490,6 +16931,8 @@ func (ec *executionContext) childFields_Service(ctx context.Context, field graph
 		return ec.fieldContext_Service_stopSignal(ctx, field)
 	case "replica":
 		return ec.fieldContext_Service_replica(ctx, field)
+	case "why":
+		return ec.fieldContext_Service_why(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Service", field.Name)
 }
@@ -15638,6 +17081,42 @@ func (ec *executionContext) childFields_StartServicePayload(ctx context.Context,
 	return nil, fmt.Errorf("no field named %q was found under type StartServicePayload", field.Name)
 }
 
+func (ec *executionContext) childFields_State(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "cursor":
+		return ec.fieldContext_State_cursor(ctx, field)
+	case "at":
+		return ec.fieldContext_State_at(ctx, field)
+	case "node":
+		return ec.fieldContext_State_node(ctx, field)
+	case "nodes":
+		return ec.fieldContext_State_nodes(ctx, field)
+	case "instance":
+		return ec.fieldContext_State_instance(ctx, field)
+	case "instances":
+		return ec.fieldContext_State_instances(ctx, field)
+	case "service":
+		return ec.fieldContext_State_service(ctx, field)
+	case "services":
+		return ec.fieldContext_State_services(ctx, field)
+	case "app":
+		return ec.fieldContext_State_app(ctx, field)
+	case "apps":
+		return ec.fieldContext_State_apps(ctx, field)
+	case "volumes":
+		return ec.fieldContext_State_volumes(ctx, field)
+	case "volumeRecords":
+		return ec.fieldContext_State_volumeRecords(ctx, field)
+	case "volumeJobs":
+		return ec.fieldContext_State_volumeJobs(ctx, field)
+	case "why":
+		return ec.fieldContext_State_why(ctx, field)
+	case "usageHistory":
+		return ec.fieldContext_State_usageHistory(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type State", field.Name)
+}
+
 func (ec *executionContext) childFields_StatusCount(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "status":
@@ -15678,6 +17157,50 @@ func (ec *executionContext) childFields_StopServicePayload(ctx context.Context, 
 	return nil, fmt.Errorf("no field named %q was found under type StopServicePayload", field.Name)
 }
 
+func (ec *executionContext) childFields_Summary(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "kind":
+		return ec.fieldContext_Summary_kind(ctx, field)
+	case "id":
+		return ec.fieldContext_Summary_id(ctx, field)
+	case "name":
+		return ec.fieldContext_Summary_name(ctx, field)
+	case "state":
+		return ec.fieldContext_Summary_state(ctx, field)
+	case "severity":
+		return ec.fieldContext_Summary_severity(ctx, field)
+	case "stale":
+		return ec.fieldContext_Summary_stale(ctx, field)
+	case "reason":
+		return ec.fieldContext_Summary_reason(ctx, field)
+	case "nodeId":
+		return ec.fieldContext_Summary_nodeId(ctx, field)
+	case "instanceId":
+		return ec.fieldContext_Summary_instanceId(ctx, field)
+	case "appId":
+		return ec.fieldContext_Summary_appId(ctx, field)
+	case "image":
+		return ec.fieldContext_Summary_image(ctx, field)
+	case "address":
+		return ec.fieldContext_Summary_address(ctx, field)
+	case "release":
+		return ec.fieldContext_Summary_release(ctx, field)
+	case "ready":
+		return ec.fieldContext_Summary_ready(ctx, field)
+	case "count":
+		return ec.fieldContext_Summary_count(ctx, field)
+	case "cpuPercent":
+		return ec.fieldContext_Summary_cpuPercent(ctx, field)
+	case "cpuCapacity":
+		return ec.fieldContext_Summary_cpuCapacity(ctx, field)
+	case "memoryMb":
+		return ec.fieldContext_Summary_memoryMb(ctx, field)
+	case "memoryCapacityMb":
+		return ec.fieldContext_Summary_memoryCapacityMb(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Summary", field.Name)
+}
+
 func (ec *executionContext) childFields_TerminateInstancePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "instance":
@@ -15686,6 +17209,38 @@ func (ec *executionContext) childFields_TerminateInstancePayload(ctx context.Con
 		return ec.fieldContext_TerminateInstancePayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type TerminateInstancePayload", field.Name)
+}
+
+func (ec *executionContext) childFields_TimelineConnection(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "edges":
+		return ec.fieldContext_TimelineConnection_edges(ctx, field)
+	case "pageInfo":
+		return ec.fieldContext_TimelineConnection_pageInfo(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type TimelineConnection", field.Name)
+}
+
+func (ec *executionContext) childFields_TimelineEdge(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "cursor":
+		return ec.fieldContext_TimelineEdge_cursor(ctx, field)
+	case "node":
+		return ec.fieldContext_TimelineEdge_node(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type TimelineEdge", field.Name)
+}
+
+func (ec *executionContext) childFields_TimelineEntry(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "at":
+		return ec.fieldContext_TimelineEntry_at(ctx, field)
+	case "change":
+		return ec.fieldContext_TimelineEntry_change(ctx, field)
+	case "audit":
+		return ec.fieldContext_TimelineEntry_audit(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type TimelineEntry", field.Name)
 }
 
 func (ec *executionContext) childFields_TokenUse(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -15728,6 +17283,28 @@ func (ec *executionContext) childFields_Usage(ctx context.Context, field graphql
 		return ec.fieldContext_Usage_at(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Usage", field.Name)
+}
+
+func (ec *executionContext) childFields_UsageHistory(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "step":
+		return ec.fieldContext_UsageHistory_step(ctx, field)
+	case "points":
+		return ec.fieldContext_UsageHistory_points(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type UsageHistory", field.Name)
+}
+
+func (ec *executionContext) childFields_UsagePoint(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "at":
+		return ec.fieldContext_UsagePoint_at(ctx, field)
+	case "cpuPercent":
+		return ec.fieldContext_UsagePoint_cpuPercent(ctx, field)
+	case "memoryMb":
+		return ec.fieldContext_UsagePoint_memoryMb(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type UsagePoint", field.Name)
 }
 
 func (ec *executionContext) childFields_Verification(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -15948,6 +17525,42 @@ func (ec *executionContext) childFields_VolumeTask(ctx context.Context, field gr
 		return ec.fieldContext_VolumeTask_retain(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type VolumeTask", field.Name)
+}
+
+func (ec *executionContext) childFields_Why(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "kind":
+		return ec.fieldContext_Why_kind(ctx, field)
+	case "id":
+		return ec.fieldContext_Why_id(ctx, field)
+	case "name":
+		return ec.fieldContext_Why_name(ctx, field)
+	case "state":
+		return ec.fieldContext_Why_state(ctx, field)
+	case "severity":
+		return ec.fieldContext_Why_severity(ctx, field)
+	case "stale":
+		return ec.fieldContext_Why_stale(ctx, field)
+	case "well":
+		return ec.fieldContext_Why_well(ctx, field)
+	case "summary":
+		return ec.fieldContext_Why_summary(ctx, field)
+	case "because":
+		return ec.fieldContext_Why_because(ctx, field)
+	case "evidence":
+		return ec.fieldContext_Why_evidence(ctx, field)
+	case "cause":
+		return ec.fieldContext_Why_cause(ctx, field)
+	case "remedies":
+		return ec.fieldContext_Why_remedies(ctx, field)
+	case "problems":
+		return ec.fieldContext_Why_problems(ctx, field)
+	case "problemCount":
+		return ec.fieldContext_Why_problemCount(ctx, field)
+	case "changes":
+		return ec.fieldContext_Why_changes(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Why", field.Name)
 }
 
 func (ec *executionContext) childFields___Directive(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -17146,6 +18759,44 @@ func (ec *executionContext) field_Query_changes_args(ctx context.Context, rawArg
 	return args, nil
 }
 
+func (ec *executionContext) field_Query_difference_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "from",
+		func(ctx context.Context, v any) (muster.Moment, error) {
+			return ec.unmarshalNMoment2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMoment(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["from"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "to",
+		func(ctx context.Context, v any) (*muster.Moment, error) {
+			return ec.unmarshalOMoment2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐMoment(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["to"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg2
+	arg3, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg3
+	return args, nil
+}
+
 func (ec *executionContext) field_Query_imageTag_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -17454,6 +19105,28 @@ func (ec *executionContext) field_Query_services_args(ctx context.Context, rawAr
 	return args, nil
 }
 
+func (ec *executionContext) field_Query_stateAt_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "cursor",
+		func(ctx context.Context, v any) (*muster.Cursor, error) {
+			return ec.unmarshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCursor(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["cursor"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "time",
+		func(ctx context.Context, v any) (*time.Time, error) {
+			return ec.unmarshalOTime2ᚖtimeᚐTime(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["time"] = arg1
+	return args, nil
+}
+
 func (ec *executionContext) field_Query_storedLayers_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -17465,6 +19138,58 @@ func (ec *executionContext) field_Query_storedLayers_args(ctx context.Context, r
 		return nil, err
 	}
 	args["digests"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_timeline_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "filter",
+		func(ctx context.Context, v any) (*muster.TimelineFilter, error) {
+			return ec.unmarshalOTimelineFilter2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐTimelineFilter(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["filter"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg2
+	return args, nil
+}
+
+func (ec *executionContext) field_Query_usageHistory_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "span",
+		func(ctx context.Context, v any) (*time.Duration, error) {
+			return ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["span"] = arg1
 	return args, nil
 }
 
@@ -17570,6 +19295,28 @@ func (ec *executionContext) field_Query_volumes_args(ctx context.Context, rawArg
 	return args, nil
 }
 
+func (ec *executionContext) field_Query_why_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOID2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "lookUpTag",
+		func(ctx context.Context, v any) (*bool, error) {
+			return ec.unmarshalOBoolean2ᚖbool(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["lookUpTag"] = arg1
+	return args, nil
+}
+
 func (ec *executionContext) field_Service_changes_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -17581,6 +19328,292 @@ func (ec *executionContext) field_Service_changes_args(ctx context.Context, rawA
 		return nil, err
 	}
 	args["first"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_State_app_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_State_apps_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "filter",
+		func(ctx context.Context, v any) (*muster.AppFilter, error) {
+			return ec.unmarshalOAppFilter2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppFilter(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["filter"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg2
+	return args, nil
+}
+
+func (ec *executionContext) field_State_instance_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_State_instances_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "filter",
+		func(ctx context.Context, v any) (*muster.InstanceFilter, error) {
+			return ec.unmarshalOInstanceFilter2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceFilter(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["filter"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg2
+	return args, nil
+}
+
+func (ec *executionContext) field_State_node_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_State_nodes_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "filter",
+		func(ctx context.Context, v any) (*muster.NodeFilter, error) {
+			return ec.unmarshalONodeFilter2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐNodeFilter(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["filter"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg2
+	return args, nil
+}
+
+func (ec *executionContext) field_State_service_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_State_services_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "filter",
+		func(ctx context.Context, v any) (*muster.ServiceFilter, error) {
+			return ec.unmarshalOServiceFilter2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐServiceFilter(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["filter"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg2
+	return args, nil
+}
+
+func (ec *executionContext) field_State_usageHistory_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "span",
+		func(ctx context.Context, v any) (*time.Duration, error) {
+			return ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["span"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_State_volumeJobs_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_State_volumeRecords_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_State_volumes_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "nodeId",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOID2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["nodeId"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg1
+	arg2, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOString2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg2
+	return args, nil
+}
+
+func (ec *executionContext) field_State_why_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (*string, error) {
+			return ec.unmarshalOID2ᚖstring(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
 	return args, nil
 }
 
@@ -17764,6 +19797,28 @@ func (ec *executionContext) field_Subscription_nodeChanges_args(ctx context.Cont
 	return args, nil
 }
 
+func (ec *executionContext) field_Subscription_overview_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "after",
+		func(ctx context.Context, v any) (*muster.Cursor, error) {
+			return ec.unmarshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCursor(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["after"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "at",
+		func(ctx context.Context, v any) (*time.Time, error) {
+			return ec.unmarshalOTime2ᚖtimeᚐTime(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["at"] = arg1
+	return args, nil
+}
+
 func (ec *executionContext) field_Subscription_registrationChanges_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
 	var err error
 	args := map[string]any{}
@@ -17859,6 +19914,56 @@ func (ec *executionContext) field_Subscription_serviceLogs_args(ctx context.Cont
 		return nil, err
 	}
 	args["follow"] = arg3
+	return args, nil
+}
+
+func (ec *executionContext) field_Subscription_usageHistory_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "id",
+		func(ctx context.Context, v any) (string, error) {
+			return ec.unmarshalNID2string(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["id"] = arg0
+	arg1, err := graphql.ProcessArgField(ctx, rawArgs, "span",
+		func(ctx context.Context, v any) (*time.Duration, error) {
+			return ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["span"] = arg1
+	return args, nil
+}
+
+func (ec *executionContext) field_Why_changes_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Why_problems_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "first",
+		func(ctx context.Context, v any) (*int, error) {
+			return ec.unmarshalOInt2ᚖint(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["first"] = arg0
 	return args, nil
 }
 
@@ -19203,6 +21308,39 @@ func (ec *executionContext) _App_revision(ctx context.Context, field graphql.Col
 
 func (ec *executionContext) fieldContext_App_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _App_why(ctx context.Context, field graphql.CollectedField, obj *muster.App) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_App_why(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.App().Why(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Why) graphql.Marshaler {
+			return ec.marshalNWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhy(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_App_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "App",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Why(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _AppChange_type(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
@@ -22019,6 +24157,30 @@ func (ec *executionContext) fieldContext_Change_release(_ context.Context, field
 	return fc, nil
 }
 
+func (ec *executionContext) _Change_objectName(ctx context.Context, field graphql.CollectedField, obj *muster.Change) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Change_objectName(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ObjectName(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Change_objectName(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Change", field, true, false, "String")
+}
+
 func (ec *executionContext) _ChangeConnection_edges(ctx context.Context, field graphql.CollectedField, obj *muster.ChangeConnection) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -23069,6 +25231,39 @@ func (ec *executionContext) fieldContext_ClusterHealth_lastBackup(_ context.Cont
 	return fc, nil
 }
 
+func (ec *executionContext) _ClusterHealth_why(ctx context.Context, field graphql.CollectedField, obj *muster.ClusterHealth) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ClusterHealth_why(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.ClusterHealth().Why(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Why) graphql.Marshaler {
+			return ec.marshalNWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhy(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ClusterHealth_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ClusterHealth",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Why(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Condition_name(ctx context.Context, field graphql.CollectedField, obj *muster.Condition) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -23456,6 +25651,30 @@ func (ec *executionContext) fieldContext_CreateSignInPayload_expiresAt(_ context
 	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "Time")
 }
 
+func (ec *executionContext) _CreateSignInPayload_consolePath(ctx context.Context, field graphql.CollectedField, obj *CreateSignInPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_CreateSignInPayload_consolePath(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ConsolePath, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_CreateSignInPayload_consolePath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "String")
+}
+
 func (ec *executionContext) _DegradedReason_code(ctx context.Context, field graphql.CollectedField, obj *muster.DegradedReason) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -23787,6 +26006,276 @@ func (ec *executionContext) _DeregisterPayload_revision(ctx context.Context, fie
 
 func (ec *executionContext) fieldContext_DeregisterPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DeregisterPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _Difference_kind(ctx context.Context, field graphql.CollectedField, obj *muster.Difference) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Difference_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Kind, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.DifferenceKind) graphql.Marshaler {
+			return ec.marshalNDifferenceKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐDifferenceKind(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Difference_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Difference", field, false, false, "DifferenceKind")
+}
+
+func (ec *executionContext) _Difference_before(ctx context.Context, field graphql.CollectedField, obj *muster.Difference) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Difference_before(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Before, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Change) graphql.Marshaler {
+			return ec.marshalOChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChange(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Difference_before(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Difference",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Change(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Difference_after(ctx context.Context, field graphql.CollectedField, obj *muster.Difference) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Difference_after(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.After, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Change) graphql.Marshaler {
+			return ec.marshalOChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChange(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Difference_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Difference",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Change(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Difference_fields(ctx context.Context, field graphql.CollectedField, obj *muster.Difference) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Difference_fields(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Fields, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.FieldChange) graphql.Marshaler {
+			return ec.marshalNFieldChange2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐFieldChangeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Difference_fields(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Difference",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_FieldChange(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _DifferenceConnection_edges(ctx context.Context, field graphql.CollectedField, obj *muster.DifferenceConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DifferenceConnection_edges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Edges, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.DifferenceEdge) graphql.Marshaler {
+			return ec.marshalNDifferenceEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐDifferenceEdgeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_DifferenceConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "DifferenceConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_DifferenceEdge(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _DifferenceConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *muster.DifferenceConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DifferenceConnection_pageInfo(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PageInfo, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.PageInfo) graphql.Marshaler {
+			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPageInfo(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_DifferenceConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "DifferenceConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PageInfo(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _DifferenceConnection_totalCount(ctx context.Context, field graphql.CollectedField, obj *muster.DifferenceConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DifferenceConnection_totalCount(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TotalCount, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_DifferenceConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("DifferenceConnection", field, false, false, "Int")
+}
+
+func (ec *executionContext) _DifferenceEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *muster.DifferenceEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DifferenceEdge_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_DifferenceEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("DifferenceEdge", field, false, false, "String")
+}
+
+func (ec *executionContext) _DifferenceEdge_node(ctx context.Context, field graphql.CollectedField, obj *muster.DifferenceEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DifferenceEdge_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Difference) graphql.Marshaler {
+			return ec.marshalNDifference2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐDifference(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_DifferenceEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "DifferenceEdge",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Difference(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _Drain_since(ctx context.Context, field graphql.CollectedField, obj *muster.Drain) (ret graphql.Marshaler) {
@@ -27037,6 +29526,39 @@ func (ec *executionContext) fieldContext_Instance_changes(ctx context.Context, f
 	if fc.Args, err = ec.field_Instance_changes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Instance_why(ctx context.Context, field graphql.CollectedField, obj *muster.Instance) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Instance_why(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Instance().Why(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Why) graphql.Marshaler {
+			return ec.marshalNWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhy(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Instance_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Instance",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Why(ctx, field)
+		},
 	}
 	return fc, nil
 }
@@ -33632,6 +36154,39 @@ func (ec *executionContext) fieldContext_Node_changes(ctx context.Context, field
 	return fc, nil
 }
 
+func (ec *executionContext) _Node_why(ctx context.Context, field graphql.CollectedField, obj *muster.Node) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Node_why(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Node().Why(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Why) graphql.Marshaler {
+			return ec.marshalNWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhy(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Node_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Node",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Why(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _NodeChange_type(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -34377,6 +36932,258 @@ func (ec *executionContext) fieldContext_OCIImage_layers(_ context.Context, fiel
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_ImageLayer(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Overview_at(ctx context.Context, field graphql.CollectedField, obj *muster.Overview) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Overview_at(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.At, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Overview_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Overview", field, false, false, "Time")
+}
+
+func (ec *executionContext) _Overview_reset(ctx context.Context, field graphql.CollectedField, obj *muster.Overview) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Overview_reset(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reset, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Overview_reset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Overview", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Overview_cursor(ctx context.Context, field graphql.CollectedField, obj *muster.Overview) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Overview_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Cursor) graphql.Marshaler {
+			return ec.marshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCursor(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Overview_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Overview", field, false, false, "Cursor")
+}
+
+func (ec *executionContext) _Overview_updated(ctx context.Context, field graphql.CollectedField, obj *muster.Overview) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Overview_updated(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Updated, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Summary) graphql.Marshaler {
+			return ec.marshalNSummary2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐSummaryᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Overview_updated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Overview",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Summary(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Overview_removed(ctx context.Context, field graphql.CollectedField, obj *muster.Overview) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Overview_removed(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Removed, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Summary) graphql.Marshaler {
+			return ec.marshalNSummary2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐSummaryᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Overview_removed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Overview",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Summary(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Overview_changes(ctx context.Context, field graphql.CollectedField, obj *muster.Overview) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Overview_changes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Changes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Change) graphql.Marshaler {
+			return ec.marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Overview_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Overview",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Change(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Overview_gap(ctx context.Context, field graphql.CollectedField, obj *muster.Overview) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Overview_gap(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Gap, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Overview_gap(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Overview", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Overview_accessChanged(ctx context.Context, field graphql.CollectedField, obj *muster.Overview) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Overview_accessChanged(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AccessChanged, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Overview_accessChanged(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Overview", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Overview_why(ctx context.Context, field graphql.CollectedField, obj *muster.Overview) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Overview_why(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Why, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Why) graphql.Marshaler {
+			return ec.marshalOWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhy(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Overview_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Overview",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Why(ctx, field)
 		},
 	}
 	return fc, nil
@@ -37085,6 +39892,321 @@ func (ec *executionContext) fieldContext_Query_peerChanges(ctx context.Context, 
 	return fc, nil
 }
 
+func (ec *executionContext) _Query_why(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_why(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Why(ctx, fc.Args["id"].(*string), fc.Args["lookUpTag"].(*bool))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.Why
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.Why
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Why) graphql.Marshaler {
+			return ec.marshalOWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhy(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_why(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Why(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_why_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_usageHistory(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_usageHistory(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().UsageHistory(ctx, fc.Args["id"].(string), fc.Args["span"].(*time.Duration))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.UsageHistory
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.UsageHistory
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.UsageHistory) graphql.Marshaler {
+			return ec.marshalOUsageHistory2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐUsageHistory(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_usageHistory(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_UsageHistory(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_usageHistory_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_stateAt(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_stateAt(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().StateAt(ctx, fc.Args["cursor"].(*muster.Cursor), fc.Args["time"].(*time.Time))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.PastState
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.PastState
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.PastState) graphql.Marshaler {
+			return ec.marshalOState2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPastState(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_stateAt(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_State(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_stateAt_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_difference(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_difference(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Difference(ctx, fc.Args["from"].(muster.Moment), fc.Args["to"].(*muster.Moment), fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.DifferenceConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.DifferenceConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.DifferenceConnection) graphql.Marshaler {
+			return ec.marshalODifferenceConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐDifferenceConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_difference(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_DifferenceConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_difference_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_timeline(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_timeline(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Timeline(ctx, fc.Args["filter"].(*muster.TimelineFilter), fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.TimelineConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.TimelineConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.TimelineConnection) graphql.Marshaler {
+			return ec.marshalOTimelineConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐTimelineConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_timeline(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_TimelineConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_timeline_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Query___type(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -39696,6 +42818,198 @@ func (ec *executionContext) _ReleaseSpec_drainFor(ctx context.Context, field gra
 
 func (ec *executionContext) fieldContext_ReleaseSpec_drainFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _Remedy_title(ctx context.Context, field graphql.CollectedField, obj *muster.Remedy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Remedy_title(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Title, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Remedy_title(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
+}
+
+func (ec *executionContext) _Remedy_text(ctx context.Context, field graphql.CollectedField, obj *muster.Remedy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Remedy_text(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Text, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Remedy_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
+}
+
+func (ec *executionContext) _Remedy_command(ctx context.Context, field graphql.CollectedField, obj *muster.Remedy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Remedy_command(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Command, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Remedy_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
+}
+
+func (ec *executionContext) _Remedy_host(ctx context.Context, field graphql.CollectedField, obj *muster.Remedy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Remedy_host(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Host, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Remedy_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
+}
+
+func (ec *executionContext) _Remedy_mutation(ctx context.Context, field graphql.CollectedField, obj *muster.Remedy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Remedy_mutation(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Mutation, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Remedy_mutation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
+}
+
+func (ec *executionContext) _Remedy_requires(ctx context.Context, field graphql.CollectedField, obj *muster.Remedy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Remedy_requires(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Requires(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Role) graphql.Marshaler {
+			return ec.marshalORole2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRole(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Remedy_requires(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Remedy", field, true, false, "Role")
+}
+
+func (ec *executionContext) _Remedy_affects(ctx context.Context, field graphql.CollectedField, obj *muster.Remedy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Remedy_affects(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Affects, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Remedy_affects(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
+}
+
+func (ec *executionContext) _Remedy_object(ctx context.Context, field graphql.CollectedField, obj *muster.Remedy) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Remedy_object(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Object, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNID2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Remedy_object(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Remedy", field, false, false, "ID")
 }
 
 func (ec *executionContext) _RemoveAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *RemoveAppPayload) (ret graphql.Marshaler) {
@@ -42839,6 +46153,39 @@ func (ec *executionContext) fieldContext_Service_replica(_ context.Context, fiel
 	return fc, nil
 }
 
+func (ec *executionContext) _Service_why(ctx context.Context, field graphql.CollectedField, obj *muster.Service) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Service_why(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Service().Why(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Why) graphql.Marshaler {
+			return ec.marshalNWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhy(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Service_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Service",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Why(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _ServiceAssignment_id(ctx context.Context, field graphql.CollectedField, obj *muster.ServiceAssignment) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -44081,6 +47428,639 @@ func (ec *executionContext) fieldContext_StartServicePayload_revision(_ context.
 	return graphql.NewScalarFieldContext("StartServicePayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _State_cursor(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.Cursor) graphql.Marshaler {
+			return ec.marshalNCursor2githubᚗcomᚋmusterᚑcloudᚋmusterᚐCursor(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("State", field, false, false, "Cursor")
+}
+
+func (ec *executionContext) _State_at(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_at(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.At, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("State", field, false, false, "Time")
+}
+
+func (ec *executionContext) _State_node(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().Node(ctx, obj, fc.Args["id"].(string))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Node) graphql.Marshaler {
+			return ec.marshalONode2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐNode(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_node(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Node(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_node_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _State_nodes(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_nodes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().Nodes(ctx, obj, fc.Args["filter"].(*muster.NodeFilter), fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.NodeConnection) graphql.Marshaler {
+			return ec.marshalONodeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐNodeConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_nodes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_NodeConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_nodes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _State_instance(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_instance(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().Instance(ctx, obj, fc.Args["id"].(string))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Instance) graphql.Marshaler {
+			return ec.marshalOInstance2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐInstance(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_instance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Instance(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_instance_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _State_instances(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_instances(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().Instances(ctx, obj, fc.Args["filter"].(*muster.InstanceFilter), fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.InstanceConnection) graphql.Marshaler {
+			return ec.marshalOInstanceConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_instances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_InstanceConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_instances_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _State_service(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_service(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().Service(ctx, obj, fc.Args["id"].(string))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Service) graphql.Marshaler {
+			return ec.marshalOService2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐService(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_service(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Service(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_service_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _State_services(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_services(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().Services(ctx, obj, fc.Args["filter"].(*muster.ServiceFilter), fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.ServiceConnection) graphql.Marshaler {
+			return ec.marshalOServiceConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐServiceConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_services(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ServiceConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_services_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _State_app(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().App(ctx, obj, fc.Args["id"].(string))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_app(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_app_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _State_apps(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_apps(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().Apps(ctx, obj, fc.Args["filter"].(*muster.AppFilter), fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.AppConnection) graphql.Marshaler {
+			return ec.marshalOAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAppConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_apps(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AppConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_apps_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _State_volumes(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().Volumes(ctx, obj, fc.Args["nodeId"].(*string), fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeConnection) graphql.Marshaler {
+			return ec.marshalOVolumeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_volumes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_volumes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _State_volumeRecords(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_volumeRecords(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().VolumeRecords(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeRecordConnection) graphql.Marshaler {
+			return ec.marshalOVolumeRecordConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeRecordConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_volumeRecords(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeRecordConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_volumeRecords_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _State_volumeJobs(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_volumeJobs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().VolumeJobs(ctx, obj, fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeJobConnection) graphql.Marshaler {
+			return ec.marshalOVolumeJobConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJobConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_volumeJobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeJobConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_volumeJobs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _State_why(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_why(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().Why(ctx, obj, fc.Args["id"].(*string))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Why) graphql.Marshaler {
+			return ec.marshalOWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhy(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_why(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Why(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_why_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _State_usageHistory(ctx context.Context, field graphql.CollectedField, obj *muster.PastState) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_State_usageHistory(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.State().UsageHistory(ctx, obj, fc.Args["id"].(string), fc.Args["span"].(*time.Duration))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.UsageHistory) graphql.Marshaler {
+			return ec.marshalOUsageHistory2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐUsageHistory(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_State_usageHistory(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "State",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_UsageHistory(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_State_usageHistory_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _StatusCount_status(ctx context.Context, field graphql.CollectedField, obj *muster.StatusCount) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -44867,6 +48847,588 @@ func (ec *executionContext) fieldContext_Subscription_agentRequests(ctx context.
 	return fc, nil
 }
 
+func (ec *executionContext) _Subscription_overview(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_overview(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().Overview(ctx, fc.Args["after"].(*muster.Cursor), fc.Args["at"].(*time.Time))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.Overview
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.Overview
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Overview) graphql.Marshaler {
+			return ec.marshalOOverview2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐOverview(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_overview(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Overview(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_overview_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Subscription_usageHistory(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_usageHistory(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().UsageHistory(ctx, fc.Args["id"].(string), fc.Args["span"].(*time.Duration))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *muster.UsageHistory
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *muster.UsageHistory
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.UsageHistory) graphql.Marshaler {
+			return ec.marshalOUsageHistory2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐUsageHistory(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_usageHistory(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_UsageHistory(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_usageHistory_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Summary_kind(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Kind, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.ChangeKind) graphql.Marshaler {
+			return ec.marshalNChangeKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "ChangeKind")
+}
+
+func (ec *executionContext) _Summary_id(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNID2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Summary_name(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
+}
+
+func (ec *executionContext) _Summary_state(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_state(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.State, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
+}
+
+func (ec *executionContext) _Summary_severity(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_severity(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Severity, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.Severity) graphql.Marshaler {
+			return ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚐSeverity(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "Severity")
+}
+
+func (ec *executionContext) _Summary_stale(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_stale(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Stale, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_stale(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Summary_reason(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_reason(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Reason, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
+}
+
+func (ec *executionContext) _Summary_nodeId(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_nodeId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.NodeID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.NodeID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐNodeID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Summary_instanceId(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_instanceId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.InstanceID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.InstanceID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐInstanceID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_instanceId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Summary_appId(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_appId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.AppID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.AppID) graphql.Marshaler {
+			return ec.marshalNID2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAppID(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Summary_image(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_image(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Image, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
+}
+
+func (ec *executionContext) _Summary_address(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_address(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Address, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
+}
+
+func (ec *executionContext) _Summary_release(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_release(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Release, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Summary_ready(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_ready(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Ready, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_ready(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Summary_count(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_count(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Count, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Summary_cpuPercent(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_cpuPercent(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CPUPercent, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Summary_cpuCapacity(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_cpuCapacity(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CPUCapacity, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_cpuCapacity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Summary_memoryMb(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_memoryMb(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.MemoryMB, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Summary_memoryCapacityMb(ctx context.Context, field graphql.CollectedField, obj *muster.Summary) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Summary_memoryCapacityMb(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.MemoryCapacityMB, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Summary_memoryCapacityMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
+}
+
 func (ec *executionContext) _TerminateInstancePayload_instance(ctx context.Context, field graphql.CollectedField, obj *TerminateInstancePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -44922,6 +49484,219 @@ func (ec *executionContext) _TerminateInstancePayload_revision(ctx context.Conte
 
 func (ec *executionContext) fieldContext_TerminateInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TerminateInstancePayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _TimelineConnection_edges(ctx context.Context, field graphql.CollectedField, obj *muster.TimelineConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_TimelineConnection_edges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Edges, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.TimelineEdge) graphql.Marshaler {
+			return ec.marshalNTimelineEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐTimelineEdgeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_TimelineConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "TimelineConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_TimelineEdge(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _TimelineConnection_pageInfo(ctx context.Context, field graphql.CollectedField, obj *muster.TimelineConnection) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_TimelineConnection_pageInfo(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PageInfo, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.PageInfo) graphql.Marshaler {
+			return ec.marshalNPageInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPageInfo(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_TimelineConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "TimelineConnection",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PageInfo(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _TimelineEdge_cursor(ctx context.Context, field graphql.CollectedField, obj *muster.TimelineEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_TimelineEdge_cursor(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Cursor, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_TimelineEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("TimelineEdge", field, false, false, "String")
+}
+
+func (ec *executionContext) _TimelineEdge_node(ctx context.Context, field graphql.CollectedField, obj *muster.TimelineEdge) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_TimelineEdge_node(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Node, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.TimelineEntry) graphql.Marshaler {
+			return ec.marshalNTimelineEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐTimelineEntry(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_TimelineEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "TimelineEdge",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_TimelineEntry(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _TimelineEntry_at(ctx context.Context, field graphql.CollectedField, obj *muster.TimelineEntry) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_TimelineEntry_at(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.At, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_TimelineEntry_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("TimelineEntry", field, false, false, "Time")
+}
+
+func (ec *executionContext) _TimelineEntry_change(ctx context.Context, field graphql.CollectedField, obj *muster.TimelineEntry) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_TimelineEntry_change(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Change, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Change) graphql.Marshaler {
+			return ec.marshalOChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChange(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_TimelineEntry_change(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "TimelineEntry",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Change(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _TimelineEntry_audit(ctx context.Context, field graphql.CollectedField, obj *muster.TimelineEntry) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_TimelineEntry_audit(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Audit, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.AuditEntry) graphql.Marshaler {
+			return ec.marshalOAuditEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAuditEntry(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_TimelineEntry_audit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "TimelineEntry",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AuditEntry(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _TokenUse_nodeId(ctx context.Context, field graphql.CollectedField, obj *muster.TokenUse) (ret graphql.Marshaler) {
@@ -45219,6 +49994,135 @@ func (ec *executionContext) _Usage_at(ctx context.Context, field graphql.Collect
 
 func (ec *executionContext) fieldContext_Usage_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Time")
+}
+
+func (ec *executionContext) _UsageHistory_step(ctx context.Context, field graphql.CollectedField, obj *muster.UsageHistory) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_UsageHistory_step(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Step, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_UsageHistory_step(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("UsageHistory", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _UsageHistory_points(ctx context.Context, field graphql.CollectedField, obj *muster.UsageHistory) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_UsageHistory_points(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Points, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.UsagePoint) graphql.Marshaler {
+			return ec.marshalNUsagePoint2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐUsagePointᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_UsageHistory_points(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "UsageHistory",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_UsagePoint(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _UsagePoint_at(ctx context.Context, field graphql.CollectedField, obj *muster.UsagePoint) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_UsagePoint_at(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.At, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Time) graphql.Marshaler {
+			return ec.marshalNTime2timeᚐTime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_UsagePoint_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("UsagePoint", field, false, false, "Time")
+}
+
+func (ec *executionContext) _UsagePoint_cpuPercent(ctx context.Context, field graphql.CollectedField, obj *muster.UsagePoint) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_UsagePoint_cpuPercent(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CPUPercent, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v float64) graphql.Marshaler {
+			return ec.marshalNFloat2float64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_UsagePoint_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("UsagePoint", field, false, false, "Float")
+}
+
+func (ec *executionContext) _UsagePoint_memoryMb(ctx context.Context, field graphql.CollectedField, obj *muster.UsagePoint) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_UsagePoint_memoryMb(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.MemoryMB, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_UsagePoint_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("UsagePoint", field, false, false, "Int")
 }
 
 func (ec *executionContext) _Verification_restorable(ctx context.Context, field graphql.CollectedField, obj *muster.Verification) (ret graphql.Marshaler) {
@@ -46950,6 +51854,435 @@ func (ec *executionContext) _VolumeTask_retain(ctx context.Context, field graphq
 
 func (ec *executionContext) fieldContext_VolumeTask_retain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
+}
+
+func (ec *executionContext) _Why_kind(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_kind(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Kind, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.ChangeKind) graphql.Marshaler {
+			return ec.marshalNChangeKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKind(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Why", field, false, false, "ChangeKind")
+}
+
+func (ec *executionContext) _Why_id(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNID2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Why", field, false, false, "ID")
+}
+
+func (ec *executionContext) _Why_name(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Why", field, false, false, "String")
+}
+
+func (ec *executionContext) _Why_state(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_state(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.State, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Why", field, false, false, "String")
+}
+
+func (ec *executionContext) _Why_severity(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_severity(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Severity, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.Severity) graphql.Marshaler {
+			return ec.marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚐSeverity(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Why", field, false, false, "Severity")
+}
+
+func (ec *executionContext) _Why_stale(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_stale(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Stale, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_stale(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Why", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Why_well(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_well(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Well, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_well(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Why", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Why_summary(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_summary(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Summary, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_summary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Why", field, false, false, "String")
+}
+
+func (ec *executionContext) _Why_because(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_because(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Because, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_because(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Why", field, false, false, "String")
+}
+
+func (ec *executionContext) _Why_evidence(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_evidence(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Evidence, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Evidence) graphql.Marshaler {
+			return ec.marshalOEvidence2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐEvidence(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_evidence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Why",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Evidence(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Why_cause(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_cause(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Why().Cause(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Change) graphql.Marshaler {
+			return ec.marshalOChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChange(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_cause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Why",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Change(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Why_remedies(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_remedies(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Remedies, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Remedy) graphql.Marshaler {
+			return ec.marshalNRemedy2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRemedyᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_remedies(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Why",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Remedy(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Why_problems(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_problems(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Why().Problems(ctx, obj, fc.Args["first"].(*int))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Why) graphql.Marshaler {
+			return ec.marshalNWhy2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhyᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_problems(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Why",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Why(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Why_problems_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Why_problemCount(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_problemCount(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ProblemCount, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_problemCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Why", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Why_changes(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Why_changes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Why().Changes(ctx, obj, fc.Args["first"].(*int))
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Change) graphql.Marshaler {
+			return ec.marshalNChange2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Why_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Why",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Change(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Why_changes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) ___Directive_name(ctx context.Context, field graphql.CollectedField, obj *introspection.Directive) (ret graphql.Marshaler) {
@@ -50802,6 +56135,55 @@ func UnmarshalMachineUsageInput(ctx context.Context, raw any) (muster.MachineUsa
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputMoment(ctx context.Context, obj any) (muster.Moment, error) {
+	var it muster.Moment
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"cursor", "time"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "cursor":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("cursor"))
+			data, err := ec.unmarshalOCursor2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐCursor(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Cursor = data
+		case "time":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("time"))
+			data, err := ec.unmarshalOTime2ᚖtimeᚐTime(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Time = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalMoment unmarshals raw into the Moment input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalMoment(ctx context.Context, raw any) (muster.Moment, error) {
+	var out muster.Moment
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "Moment", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputNodeConditionInput(ctx context.Context, obj any) (muster.NodeConditionInput, error) {
 	var it muster.NodeConditionInput
 	if obj == nil {
@@ -53577,6 +58959,97 @@ func UnmarshalTerminateInstanceInput(ctx context.Context, raw any) (TerminateIns
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputTimelineFilter(ctx context.Context, obj any) (muster.TimelineFilter, error) {
+	var it muster.TimelineFilter
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["changes"]; !present {
+		asMap["changes"] = true
+	}
+	if _, present := asMap["audit"]; !present {
+		asMap["audit"] = true
+	}
+
+	fieldsInOrder := [...]string{"changes", "audit", "kinds", "objectId", "text", "since", "until"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "changes":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("changes"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Changes = data
+		case "audit":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("audit"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Audit = data
+		case "kinds":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("kinds"))
+			data, err := ec.unmarshalOChangeKind2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeKindᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Kinds = data
+		case "objectId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("objectId"))
+			data, err := ec.unmarshalOID2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ObjectID = data
+		case "text":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("text"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Text = data
+		case "since":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("since"))
+			data, err := ec.unmarshalOTime2ᚖtimeᚐTime(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Since = data
+		case "until":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("until"))
+			data, err := ec.unmarshalOTime2ᚖtimeᚐTime(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Until = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalTimelineFilter unmarshals raw into the TimelineFilter input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalTimelineFilter(ctx context.Context, raw any) (muster.TimelineFilter, error) {
+	var out muster.TimelineFilter
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "TimelineFilter", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputUncordonNodeInput(ctx context.Context, obj any) (UncordonNodeInput, error) {
 	var it UncordonNodeInput
 	if obj == nil {
@@ -54451,6 +59924,12 @@ func (ec *executionContext) _App(ctx context.Context, sel ast.SelectionSet, obj 
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
+		case "why":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._App_why(ctx, field, obj)
+				})
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -55472,6 +60951,11 @@ func (ec *executionContext) _Change(ctx context.Context, sel ast.SelectionSet, o
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "objectName":
+			out.Values[i] = ec._Change_objectName(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -55798,48 +61282,54 @@ func (ec *executionContext) _ClusterHealth(ctx context.Context, sel ast.Selectio
 		case "status":
 			out.Values[i] = ec._ClusterHealth_status(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "degradedBecause":
 			out.Values[i] = ec._ClusterHealth_degradedBecause(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "nodes":
 			out.Values[i] = ec._ClusterHealth_nodes(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "instances":
 			out.Values[i] = ec._ClusterHealth_instances(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "conditions":
 			out.Values[i] = ec._ClusterHealth_conditions(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "nodeConditions":
 			out.Values[i] = ec._ClusterHealth_nodeConditions(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "brake":
 			out.Values[i] = ec._ClusterHealth_brake(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "revision":
 			out.Values[i] = ec._ClusterHealth_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "lastBackup":
 			out.Values[i] = ec._ClusterHealth_lastBackup(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
+				atomic.AddUint32(&out.Invalids, 1)
 			}
+		case "why":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._ClusterHealth_why(ctx, field, obj)
+				})
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -56055,6 +61545,11 @@ func (ec *executionContext) _CreateSignInPayload(ctx context.Context, sel ast.Se
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "consolePath":
+			out.Values[i] = ec._CreateSignInPayload_consolePath(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -56224,6 +61719,135 @@ func (ec *executionContext) _DeregisterPayload(ctx context.Context, sel ast.Sele
 			}
 		case "revision":
 			out.Values[i] = ec._DeregisterPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var differenceImplementors = []string{"Difference"}
+
+func (ec *executionContext) _Difference(ctx context.Context, sel ast.SelectionSet, obj *muster.Difference) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, differenceImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Difference")
+		case "kind":
+			out.Values[i] = ec._Difference_kind(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "before":
+			out.Values[i] = ec._Difference_before(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "after":
+			out.Values[i] = ec._Difference_after(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "fields":
+			out.Values[i] = ec._Difference_fields(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var differenceConnectionImplementors = []string{"DifferenceConnection"}
+
+func (ec *executionContext) _DifferenceConnection(ctx context.Context, sel ast.SelectionSet, obj *muster.DifferenceConnection) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, differenceConnectionImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("DifferenceConnection")
+		case "edges":
+			out.Values[i] = ec._DifferenceConnection_edges(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "pageInfo":
+			out.Values[i] = ec._DifferenceConnection_pageInfo(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "totalCount":
+			out.Values[i] = ec._DifferenceConnection_totalCount(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var differenceEdgeImplementors = []string{"DifferenceEdge"}
+
+func (ec *executionContext) _DifferenceEdge(ctx context.Context, sel ast.SelectionSet, obj *muster.DifferenceEdge) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, differenceEdgeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("DifferenceEdge")
+		case "cursor":
+			out.Values[i] = ec._DifferenceEdge_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._DifferenceEdge_node(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -57371,6 +62995,12 @@ func (ec *executionContext) _Instance(ctx context.Context, sel ast.SelectionSet,
 				true, true,
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Instance_changes(ctx, field, obj)
+				})
+		case "why":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Instance_why(ctx, field, obj)
 				})
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
@@ -58887,6 +64517,12 @@ func (ec *executionContext) _Node(ctx context.Context, sel ast.SelectionSet, obj
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Node_changes(ctx, field, obj)
 				})
+		case "why":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Node_why(ctx, field, obj)
+				})
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -59170,6 +64806,79 @@ func (ec *executionContext) _OCIImage(ctx context.Context, sel ast.SelectionSet,
 		case "layers":
 			out.Values[i] = ec._OCIImage_layers(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var overviewImplementors = []string{"Overview"}
+
+func (ec *executionContext) _Overview(ctx context.Context, sel ast.SelectionSet, obj *muster.Overview) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, overviewImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Overview")
+		case "at":
+			out.Values[i] = ec._Overview_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "reset":
+			out.Values[i] = ec._Overview_reset(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "cursor":
+			out.Values[i] = ec._Overview_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "updated":
+			out.Values[i] = ec._Overview_updated(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "removed":
+			out.Values[i] = ec._Overview_removed(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "changes":
+			out.Values[i] = ec._Overview_changes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "gap":
+			out.Values[i] = ec._Overview_gap(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "accessChanged":
+			out.Values[i] = ec._Overview_accessChanged(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "why":
+			out.Values[i] = ec._Overview_why(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
 		default:
@@ -59769,6 +65478,36 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				true, false,
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_peerChanges(ctx, field)
+				})
+		case "why":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_why(ctx, field)
+				})
+		case "usageHistory":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_usageHistory(ctx, field)
+				})
+		case "stateAt":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_stateAt(ctx, field)
+				})
+		case "difference":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_difference(ctx, field)
+				})
+		case "timeline":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_timeline(ctx, field)
 				})
 		case "__type":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
@@ -60647,6 +66386,74 @@ func (ec *executionContext) _ReleaseSpec(ctx context.Context, sel ast.SelectionS
 			}
 		case "drainFor":
 			out.Values[i] = ec._ReleaseSpec_drainFor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var remedyImplementors = []string{"Remedy"}
+
+func (ec *executionContext) _Remedy(ctx context.Context, sel ast.SelectionSet, obj *muster.Remedy) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, remedyImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Remedy")
+		case "title":
+			out.Values[i] = ec._Remedy_title(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "text":
+			out.Values[i] = ec._Remedy_text(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "command":
+			out.Values[i] = ec._Remedy_command(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "host":
+			out.Values[i] = ec._Remedy_host(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "mutation":
+			out.Values[i] = ec._Remedy_mutation(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "requires":
+			out.Values[i] = ec._Remedy_requires(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "affects":
+			out.Values[i] = ec._Remedy_affects(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "object":
+			out.Values[i] = ec._Remedy_object(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -62005,6 +67812,12 @@ func (ec *executionContext) _Service(ctx context.Context, sel ast.SelectionSet, 
 			if out.Values[i] == graphql.RequiredNull {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
+		case "why":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Service_why(ctx, field, obj)
+				})
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -62486,6 +68299,122 @@ func (ec *executionContext) _StartServicePayload(ctx context.Context, sel ast.Se
 	return out
 }
 
+var stateImplementors = []string{"State"}
+
+func (ec *executionContext) _State(ctx context.Context, sel ast.SelectionSet, obj *muster.PastState) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, stateImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("State")
+		case "cursor":
+			out.Values[i] = ec._State_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "at":
+			out.Values[i] = ec._State_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "node":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_node(ctx, field, obj)
+				})
+		case "nodes":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_nodes(ctx, field, obj)
+				})
+		case "instance":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_instance(ctx, field, obj)
+				})
+		case "instances":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_instances(ctx, field, obj)
+				})
+		case "service":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_service(ctx, field, obj)
+				})
+		case "services":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_services(ctx, field, obj)
+				})
+		case "app":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_app(ctx, field, obj)
+				})
+		case "apps":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_apps(ctx, field, obj)
+				})
+		case "volumes":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_volumes(ctx, field, obj)
+				})
+		case "volumeRecords":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_volumeRecords(ctx, field, obj)
+				})
+		case "volumeJobs":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_volumeJobs(ctx, field, obj)
+				})
+		case "why":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_why(ctx, field, obj)
+				})
+		case "usageHistory":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._State_usageHistory(ctx, field, obj)
+				})
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var statusCountImplementors = []string{"StatusCount"}
 
 func (ec *executionContext) _StatusCount(ctx context.Context, sel ast.SelectionSet, obj *muster.StatusCount) graphql.Marshaler {
@@ -62669,9 +68598,136 @@ func (ec *executionContext) _Subscription(ctx context.Context, sel ast.Selection
 		return ec._Subscription_serviceLogs(ctx, fields[0])
 	case "agentRequests":
 		return ec._Subscription_agentRequests(ctx, fields[0])
+	case "overview":
+		return ec._Subscription_overview(ctx, fields[0])
+	case "usageHistory":
+		return ec._Subscription_usageHistory(ctx, fields[0])
 	default:
 		panic("unknown field " + strconv.Quote(fields[0].Name))
 	}
+}
+
+var summaryImplementors = []string{"Summary"}
+
+func (ec *executionContext) _Summary(ctx context.Context, sel ast.SelectionSet, obj *muster.Summary) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, summaryImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Summary")
+		case "kind":
+			out.Values[i] = ec._Summary_kind(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "id":
+			out.Values[i] = ec._Summary_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "name":
+			out.Values[i] = ec._Summary_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "state":
+			out.Values[i] = ec._Summary_state(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "severity":
+			out.Values[i] = ec._Summary_severity(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "stale":
+			out.Values[i] = ec._Summary_stale(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "reason":
+			out.Values[i] = ec._Summary_reason(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "nodeId":
+			out.Values[i] = ec._Summary_nodeId(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "instanceId":
+			out.Values[i] = ec._Summary_instanceId(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "appId":
+			out.Values[i] = ec._Summary_appId(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "image":
+			out.Values[i] = ec._Summary_image(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "address":
+			out.Values[i] = ec._Summary_address(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "release":
+			out.Values[i] = ec._Summary_release(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "ready":
+			out.Values[i] = ec._Summary_ready(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "count":
+			out.Values[i] = ec._Summary_count(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "cpuPercent":
+			out.Values[i] = ec._Summary_cpuPercent(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "cpuCapacity":
+			out.Values[i] = ec._Summary_cpuCapacity(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "memoryMb":
+			out.Values[i] = ec._Summary_memoryMb(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "memoryCapacityMb":
+			out.Values[i] = ec._Summary_memoryCapacityMb(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
 }
 
 var terminateInstancePayloadImplementors = []string{"TerminateInstancePayload"}
@@ -62693,6 +68749,125 @@ func (ec *executionContext) _TerminateInstancePayload(ctx context.Context, sel a
 		case "revision":
 			out.Values[i] = ec._TerminateInstancePayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var timelineConnectionImplementors = []string{"TimelineConnection"}
+
+func (ec *executionContext) _TimelineConnection(ctx context.Context, sel ast.SelectionSet, obj *muster.TimelineConnection) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, timelineConnectionImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("TimelineConnection")
+		case "edges":
+			out.Values[i] = ec._TimelineConnection_edges(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "pageInfo":
+			out.Values[i] = ec._TimelineConnection_pageInfo(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var timelineEdgeImplementors = []string{"TimelineEdge"}
+
+func (ec *executionContext) _TimelineEdge(ctx context.Context, sel ast.SelectionSet, obj *muster.TimelineEdge) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, timelineEdgeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("TimelineEdge")
+		case "cursor":
+			out.Values[i] = ec._TimelineEdge_cursor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "node":
+			out.Values[i] = ec._TimelineEdge_node(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var timelineEntryImplementors = []string{"TimelineEntry"}
+
+func (ec *executionContext) _TimelineEntry(ctx context.Context, sel ast.SelectionSet, obj *muster.TimelineEntry) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, timelineEntryImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("TimelineEntry")
+		case "at":
+			out.Values[i] = ec._TimelineEntry_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "change":
+			out.Values[i] = ec._TimelineEntry_change(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "audit":
+			out.Values[i] = ec._TimelineEntry_audit(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
 		default:
@@ -62836,6 +69011,87 @@ func (ec *executionContext) _Usage(ctx context.Context, sel ast.SelectionSet, ob
 			}
 		case "at":
 			out.Values[i] = ec._Usage_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var usageHistoryImplementors = []string{"UsageHistory"}
+
+func (ec *executionContext) _UsageHistory(ctx context.Context, sel ast.SelectionSet, obj *muster.UsageHistory) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, usageHistoryImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("UsageHistory")
+		case "step":
+			out.Values[i] = ec._UsageHistory_step(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "points":
+			out.Values[i] = ec._UsageHistory_points(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var usagePointImplementors = []string{"UsagePoint"}
+
+func (ec *executionContext) _UsagePoint(ctx context.Context, sel ast.SelectionSet, obj *muster.UsagePoint) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, usagePointImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("UsagePoint")
+		case "at":
+			out.Values[i] = ec._UsagePoint_at(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "cpuPercent":
+			out.Values[i] = ec._UsagePoint_cpuPercent(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "memoryMb":
+			out.Values[i] = ec._UsagePoint_memoryMb(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -63586,6 +69842,112 @@ func (ec *executionContext) _VolumeTask(ctx context.Context, sel ast.SelectionSe
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var whyImplementors = []string{"Why"}
+
+func (ec *executionContext) _Why(ctx context.Context, sel ast.SelectionSet, obj *muster.Why) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, whyImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Why")
+		case "kind":
+			out.Values[i] = ec._Why_kind(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "id":
+			out.Values[i] = ec._Why_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "name":
+			out.Values[i] = ec._Why_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "state":
+			out.Values[i] = ec._Why_state(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "severity":
+			out.Values[i] = ec._Why_severity(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "stale":
+			out.Values[i] = ec._Why_stale(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "well":
+			out.Values[i] = ec._Why_well(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "summary":
+			out.Values[i] = ec._Why_summary(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "because":
+			out.Values[i] = ec._Why_because(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "evidence":
+			out.Values[i] = ec._Why_evidence(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "cause":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Why_cause(ctx, field, obj)
+				})
+		case "remedies":
+			out.Values[i] = ec._Why_remedies(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "problems":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Why_problems(ctx, field, obj)
+				})
+		case "problemCount":
+			out.Values[i] = ec._Why_problemCount(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "changes":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Why_changes(ctx, field, obj)
+				})
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -64482,6 +70844,53 @@ func (ec *executionContext) marshalNDesiredStatus2githubᚗcomᚋmusterᚑcloud�
 	return res
 }
 
+func (ec *executionContext) marshalNDifference2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐDifference(ctx context.Context, sel ast.SelectionSet, v *muster.Difference) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Difference!")
+		return graphql.Null
+	}
+	return ec._Difference(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNDifferenceEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐDifferenceEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.DifferenceEdge) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNDifferenceEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐDifferenceEdge(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNDifferenceEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐDifferenceEdge(ctx context.Context, sel ast.SelectionSet, v *muster.DifferenceEdge) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "DifferenceEdge!")
+		return graphql.Null
+	}
+	return ec._DifferenceEdge(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNDifferenceKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐDifferenceKind(ctx context.Context, v any) (muster.DifferenceKind, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.DifferenceKind(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNDifferenceKind2githubᚗcomᚋmusterᚑcloudᚋmusterᚐDifferenceKind(ctx context.Context, sel ast.SelectionSet, v muster.DifferenceKind) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "DifferenceKind!")
+	}
+	return res
+}
+
 func (ec *executionContext) unmarshalNDrainNodeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐDrainNodeInput(ctx context.Context, v any) (muster.DrainNodeInput, error) {
 	res, err := ec.unmarshalInputDrainNodeInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -65202,6 +71611,11 @@ func (ec *executionContext) marshalNMap2githubᚗcomᚋmusterᚑcloudᚋmuster�
 	return res
 }
 
+func (ec *executionContext) unmarshalNMoment2githubᚗcomᚋmusterᚑcloudᚋmusterᚐMoment(ctx context.Context, v any) (muster.Moment, error) {
+	res, err := ec.unmarshalInputMoment(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) marshalNMove2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐMove(ctx context.Context, sel ast.SelectionSet, v *muster.Move) graphql.Marshaler {
 	if v == nil {
 		graphql.AddInvalidNullError(ctx, "Move!")
@@ -65537,6 +71951,30 @@ func (ec *executionContext) marshalNReleaseStatus2githubᚗcomᚋmusterᚑcloud�
 	return res
 }
 
+func (ec *executionContext) marshalNRemedy2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRemedyᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Remedy) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNRemedy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRemedy(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNRemedy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRemedy(ctx context.Context, sel ast.SelectionSet, v *muster.Remedy) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Remedy!")
+		return graphql.Null
+	}
+	return ec._Remedy(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalNRemoveAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAppInput(ctx context.Context, v any) (RemoveAppInput, error) {
 	res, err := ec.unmarshalInputRemoveAppInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -65805,6 +72243,21 @@ func (ec *executionContext) unmarshalNSetVolumeBackupKeyInput2githubᚗcomᚋmus
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚐSeverity(ctx context.Context, v any) (muster.Severity, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.Severity(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNSeverity2githubᚗcomᚋmusterᚑcloudᚋmusterᚐSeverity(ctx context.Context, sel ast.SelectionSet, v muster.Severity) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "Severity!")
+	}
+	return res
+}
+
 func (ec *executionContext) unmarshalNStartAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartAppInput(ctx context.Context, v any) (StartAppInput, error) {
 	res, err := ec.unmarshalInputStartAppInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -65902,6 +72355,30 @@ func (ec *executionContext) marshalNString2ᚕstringᚄ(ctx context.Context, sel
 	return ret
 }
 
+func (ec *executionContext) marshalNSummary2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐSummaryᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Summary) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNSummary2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐSummary(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNSummary2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐSummary(ctx context.Context, sel ast.SelectionSet, v *muster.Summary) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Summary!")
+		return graphql.Null
+	}
+	return ec._Summary(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalNTerminateInstanceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐTerminateInstanceInput(ctx context.Context, v any) (TerminateInstanceInput, error) {
 	res, err := ec.unmarshalInputTerminateInstanceInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -65919,6 +72396,38 @@ func (ec *executionContext) marshalNTime2timeᚐTime(ctx context.Context, sel as
 		graphql.AddInvalidNullFromMarshaler(ctx, "Time!")
 	}
 	return res
+}
+
+func (ec *executionContext) marshalNTimelineEdge2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐTimelineEdgeᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.TimelineEdge) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNTimelineEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐTimelineEdge(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNTimelineEdge2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐTimelineEdge(ctx context.Context, sel ast.SelectionSet, v *muster.TimelineEdge) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "TimelineEdge!")
+		return graphql.Null
+	}
+	return ec._TimelineEdge(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNTimelineEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐTimelineEntry(ctx context.Context, sel ast.SelectionSet, v *muster.TimelineEntry) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "TimelineEntry!")
+		return graphql.Null
+	}
+	return ec._TimelineEntry(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalNTokenUse2githubᚗcomᚋmusterᚑcloudᚋmusterᚐTokenUse(ctx context.Context, sel ast.SelectionSet, v muster.TokenUse) graphql.Marshaler {
@@ -65944,6 +72453,30 @@ func (ec *executionContext) marshalNTokenUse2ᚕgithubᚗcomᚋmusterᚑcloudᚋ
 func (ec *executionContext) unmarshalNUncordonNodeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐUncordonNodeInput(ctx context.Context, v any) (UncordonNodeInput, error) {
 	res, err := ec.unmarshalInputUncordonNodeInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNUsagePoint2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐUsagePointᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.UsagePoint) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNUsagePoint2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐUsagePoint(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNUsagePoint2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐUsagePoint(ctx context.Context, sel ast.SelectionSet, v *muster.UsagePoint) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "UsagePoint!")
+		return graphql.Null
+	}
+	return ec._UsagePoint(ctx, sel, v)
 }
 
 func (ec *executionContext) unmarshalNVerifyFeedInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐVerifyFeedInput(ctx context.Context, v any) (VerifyFeedInput, error) {
@@ -66229,6 +72762,30 @@ func (ec *executionContext) unmarshalNVolumeTaskResultInput2githubᚗcomᚋmuste
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) marshalNWhy2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhyᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Why) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhy(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhy(ctx context.Context, sel ast.SelectionSet, v *muster.Why) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Why!")
+		return graphql.Null
+	}
+	return ec._Why(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalN__Directive2githubᚗcomᚋ99designsᚋgqlgenᚋgraphqlᚋintrospectionᚐDirective(ctx context.Context, sel ast.SelectionSet, v introspection.Directive) graphql.Marshaler {
 	return ec.___Directive(ctx, sel, &v)
 }
@@ -66492,6 +73049,13 @@ func (ec *executionContext) marshalOAuditConnection2ᚖgithubᚗcomᚋmusterᚑc
 	return ec._AuditConnection(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOAuditEntry2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAuditEntry(ctx context.Context, sel ast.SelectionSet, v *muster.AuditEntry) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AuditEntry(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalOAuditFilter2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAuditFilter(ctx context.Context, v any) (*muster.AuditFilter, error) {
 	if v == nil {
 		return nil, nil
@@ -66600,6 +73164,13 @@ func (ec *executionContext) marshalOCertificateAuthority2ᚕᚖgithubᚗcomᚋmu
 	}
 
 	return ret
+}
+
+func (ec *executionContext) marshalOChange2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChange(ctx context.Context, sel ast.SelectionSet, v *muster.Change) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Change(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOChangeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐChangeConnection(ctx context.Context, sel ast.SelectionSet, v *muster.ChangeConnection) graphql.Marshaler {
@@ -66791,6 +73362,13 @@ func (ec *executionContext) marshalODeregisterPayload2ᚖgithubᚗcomᚋmuster�
 		return graphql.Null
 	}
 	return ec._DeregisterPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalODifferenceConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐDifferenceConnection(ctx context.Context, sel ast.SelectionSet, v *muster.DifferenceConnection) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._DifferenceConnection(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalODrain2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐDrain(ctx context.Context, sel ast.SelectionSet, v *muster.Drain) graphql.Marshaler {
@@ -67316,6 +73894,14 @@ func (ec *executionContext) marshalOMap2githubᚗcomᚋmusterᚑcloudᚋmuster�
 	return res
 }
 
+func (ec *executionContext) unmarshalOMoment2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐMoment(ctx context.Context, v any) (*muster.Moment, error) {
+	if v == nil {
+		return nil, nil
+	}
+	res, err := ec.unmarshalInputMoment(ctx, v)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) marshalOMove2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐMoveᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Move) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -67462,6 +74048,13 @@ func (ec *executionContext) marshalOOCIImage2ᚖgithubᚗcomᚋmusterᚑcloudᚋ
 		return graphql.Null
 	}
 	return ec._OCIImage(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOOverview2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐOverview(ctx context.Context, sel ast.SelectionSet, v *muster.Overview) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Overview(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOPauseRolloutPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPauseRolloutPayload(ctx context.Context, sel ast.SelectionSet, v *PauseRolloutPayload) graphql.Marshaler {
@@ -67793,6 +74386,25 @@ func (ec *executionContext) marshalORevokeJoinTokenPayload2ᚖgithubᚗcomᚋmus
 	return ec._RevokeJoinTokenPayload(ctx, sel, v)
 }
 
+func (ec *executionContext) unmarshalORole2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRole(ctx context.Context, v any) (*muster.Role, error) {
+	if v == nil {
+		return nil, nil
+	}
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.Role(tmp)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalORole2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐRole(ctx context.Context, sel ast.SelectionSet, v *muster.Role) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	_ = sel
+	_ = ctx
+	res := graphql.MarshalString(string(*v))
+	return res
+}
+
 func (ec *executionContext) marshalORollbackAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRollbackAppPayload(ctx context.Context, sel ast.SelectionSet, v *RollbackAppPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -67988,6 +74600,13 @@ func (ec *executionContext) marshalOStartServicePayload2ᚖgithubᚗcomᚋmuster
 	return ec._StartServicePayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOState2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPastState(ctx context.Context, sel ast.SelectionSet, v *muster.PastState) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._State(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalOStopAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStopAppPayload(ctx context.Context, sel ast.SelectionSet, v *StopAppPayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -68111,6 +74730,21 @@ func (ec *executionContext) marshalOTime2ᚖtimeᚐTime(ctx context.Context, sel
 	return res
 }
 
+func (ec *executionContext) marshalOTimelineConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐTimelineConnection(ctx context.Context, sel ast.SelectionSet, v *muster.TimelineConnection) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._TimelineConnection(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalOTimelineFilter2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐTimelineFilter(ctx context.Context, v any) (*muster.TimelineFilter, error) {
+	if v == nil {
+		return nil, nil
+	}
+	res, err := ec.unmarshalInputTimelineFilter(ctx, v)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) marshalOUncordonNodePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐUncordonNodePayload(ctx context.Context, sel ast.SelectionSet, v *UncordonNodePayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -68123,6 +74757,13 @@ func (ec *executionContext) marshalOUsage2ᚖgithubᚗcomᚋmusterᚑcloudᚋmus
 		return graphql.Null
 	}
 	return ec._Usage(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOUsageHistory2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐUsageHistory(ctx context.Context, sel ast.SelectionSet, v *muster.UsageHistory) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._UsageHistory(ctx, sel, v)
 }
 
 func (ec *executionContext) unmarshalOUsageInput2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐUsageInput(ctx context.Context, v any) (*muster.UsageInput, error) {
@@ -68262,6 +74903,13 @@ func (ec *executionContext) unmarshalOVolumeTaskResultInput2ᚕgithubᚗcomᚋmu
 		}
 	}
 	return res, nil
+}
+
+func (ec *executionContext) marshalOWhy2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhy(ctx context.Context, sel ast.SelectionSet, v *muster.Why) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._Why(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalO__EnumValue2ᚕgithubᚗcomᚋ99designsᚋgqlgenᚋgraphqlᚋintrospectionᚐEnumValueᚄ(ctx context.Context, sel ast.SelectionSet, v []introspection.EnumValue) graphql.Marshaler {

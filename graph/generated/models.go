@@ -106,6 +106,8 @@ type CreateSignInPayload struct {
 	Path string `json:"path"`
 	// The time at which the code expires.
 	ExpiresAt time.Time `json:"expiresAt"`
+	// The path of the console with the same code. Only one of the two paths can be used.
+	ConsolePath string `json:"consolePath"`
 }
 
 // The result of `deployApp`.

@@ -18,7 +18,7 @@ generate() {
 bundles() {
 	local dir
 	for dir in server/console/ui graph/transport/audit; do
-		(cd "$dir" && npm ci --ignore-scripts --no-audit --no-fund --silent && node build.mjs)
+		(cd "$dir" && npm ci --ignore-scripts --no-audit --no-fund --silent && npm run --silent build)
 	done
 }
 
@@ -54,7 +54,7 @@ else
 	echo "generate: left out: rebuilding muster-init: it was built by $built_by, and this is $(go env GOVERSION)" >&2
 fi
 status=0
-for path in graph client server/console/assets internal/pid1/program; do
+for path in graph client server/console/assets server/console/ui/console/operations.ts internal/pid1/program; do
 	diff --recursive --brief --exclude="*.test" --exclude="*.prof" --exclude=node_modules "$tree/$path" "$copy/$path" >&2 || status=1
 done
 if [ $status -ne 0 ]; then

@@ -2,22 +2,31 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
 	"io"
+	"mime"
 	"net/http"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
-// Monaco adds style elements and attributes at runtime. Everything else is limited to the page's own origin.
-const contentSecurityPolicy = "default-src 'none'; script-src 'self'; worker-src 'self' blob:; connect-src 'self'; " +
-	"style-src 'self' 'unsafe-inline'; font-src 'self' data:; img-src 'self' data:; " +
-	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+const (
+	// consolePolicy allows neither inline scripts nor inline styles, and nothing from other origins.
+	consolePolicy = "default-src 'none'; script-src 'self'; connect-src 'self'; style-src 'self'; img-src 'self'; " +
+		"frame-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+	// editorPolicy is for the playground and the terminal, which the console shows in frames. Monaco and xterm.js add
+	// style elements and attributes at runtime.
+	editorPolicy = "default-src 'none'; script-src 'self'; worker-src 'self' blob:; connect-src 'self'; " +
+		"style-src 'self' 'unsafe-inline'; font-src 'self' data:; img-src 'self' data:; " +
+		"base-uri 'none'; form-action 'none'; frame-ancestors 'self'"
+)
 
 //go:embed assets/*.gz
 var assets embed.FS
@@ -29,29 +38,53 @@ type asset struct {
 	sum         string
 }
 
-// Handler serves the page at "/" and its files, for GET and HEAD. Mount it with http.StripPrefix. It sends the embedded
-// compressed bytes to clients that accept gzip, and supports If-None-Match. The page expects the API at ../graphql.
+// Handler serves the playground at "/" and its files, for GET and HEAD. Mount it with http.StripPrefix. It sends the
+// embedded compressed bytes to clients that accept gzip, and supports If-None-Match. The page expects the API at
+// ../graphql.
 func Handler() http.Handler {
-	files := load()
+	files := loaded()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		setPolicy(w.Header())
+		setPolicy(w.Header(), editorPolicy)
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			w.Header().Set("Allow", "GET, HEAD")
 			http.Error(w, "the console is only read: use GET, or POST to /graphql", http.StatusMethodNotAllowed)
 			return
 		}
-		name := strings.TrimPrefix(r.URL.Path, "/")
-		if name == "" {
-			name = "index.html"
-		}
+		name := cmp.Or(strings.TrimPrefix(r.URL.Path, "/"), "index.html")
 		file, ok := files[name]
-		if !ok {
+		if !ok || name == consolePage {
 			http.Error(w, "the console has no such file: its page is index.html", http.StatusNotFound)
 			return
 		}
 		file.serve(w, r)
 	})
 }
+
+const consolePage = "console.html"
+
+// Page serves the console to browsers, and passes requests that do not ask for HTML to other. The page expects the API
+// at graphql, and Handler at both console/ and playground/.
+func Page(other http.Handler) http.Handler {
+	page := loaded()[consolePage]
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Add("Vary", "Accept")
+		if !slices.ContainsFunc(members(r.Header.Values("Accept")), isHTML) {
+			other.ServeHTTP(w, r)
+			return
+		}
+		setPolicy(w.Header(), consolePolicy)
+		page.serve(w, r)
+	})
+}
+
+// isHTML reports whether a member of Accept asks for HTML by name.
+func isHTML(member string) bool {
+	kind, params, err := mime.ParseMediaType(member)
+	q, noWeight := strconv.ParseFloat(params["q"], 64)
+	return err == nil && kind == "text/html" && (noWeight != nil || q > 0)
+}
+
+var loaded = sync.OnceValue(load)
 
 // load reads the embedded files. It panics on an error, which only a broken build can cause.
 func load() map[string]asset {
@@ -89,8 +122,8 @@ func contentType(name string) string {
 	}
 }
 
-func setPolicy(h http.Header) {
-	h.Set("Content-Security-Policy", contentSecurityPolicy)
+func setPolicy(h http.Header, policy string) {
+	h.Set("Content-Security-Policy", policy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
@@ -103,7 +136,7 @@ func (a asset) serve(w http.ResponseWriter, r *http.Request) {
 		etag = `"` + a.sum + `-gzip"`
 	}
 	h := w.Header()
-	h.Set("Vary", "Accept-Encoding")
+	h.Add("Vary", "Accept-Encoding")
 	h.Set("ETag", etag)
 	h.Set("Cache-Control", "no-cache")
 	if has(r.Header.Values("If-None-Match"), etag) {

@@ -1,10 +1,8 @@
-// Package console serves the page at /playground/: GraphiQL, built from ui/ and
-// embedded, so that it works on a machine without internet.
+// Package console serves the pages for browsers: the console at /, and the playground (GraphiQL). They are built from
+// ui/ and embedded, so that they work on a machine without internet.
 //
-// It promises that the page loads nothing from another origin and that its
-// content security policy forbids it to. The files are for everybody; the page can do
-// what the API behind it lets its caller do, nothing more. Where keys are asked for it
-// signs in with a one-time link or a pasted key, both exchanged for a session that one
-// tab keeps, in sessionStorage: it is never in the address, in localStorage or in a log.
-// It is no defence against an extension of the browser or a person at its keyboard.
+// The pages load nothing from another origin, and their content security policies forbid them to. The files need no
+// key; a page can do what the API lets its user do, nothing more. It signs in with a one-time link or a pasted key,
+// both exchanged for a session that is kept in sessionStorage: never in the address, in localStorage or in a log. That
+// is no defence against an extension of the browser or a person at its keyboard.
 package console

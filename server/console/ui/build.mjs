@@ -5,7 +5,7 @@
 //   node build.mjs [OUT]
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative, resolve, sep } from 'node:path';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
@@ -15,7 +15,14 @@ const out = resolve(process.argv[2] ?? join(here, '../assets'));
 
 const result = await build({
   absWorkingDir: here,
-  entryPoints: { main: 'main.jsx', editor: 'workers/editor.js', json: 'workers/json.js', graphql: 'workers/graphql.js' },
+  entryPoints: {
+    console: 'console/main.tsx',
+    terminal: 'terminal/main.ts',
+    main: 'main.tsx',
+    editor: 'workers/editor.js',
+    json: 'workers/json.js',
+    graphql: 'workers/graphql.js',
+  },
   outdir: out,
   write: false,
   bundle: true,
@@ -32,7 +39,9 @@ const result = await build({
 });
 
 const files = new Map(result.outputFiles.map((f) => [relative(out, f.path), f.contents]));
-for (const name of ['index.html', 'icon.svg']) files.set(name, readFileSync(join(here, name)));
+for (const path of ['index.html', 'icon.svg', 'console/console.html', 'terminal/terminal.html']) {
+  files.set(basename(path), readFileSync(join(here, path)));
+}
 files.set('licenses.txt', Buffer.from(licences(Object.keys(result.metafile.inputs))));
 
 mkdirSync(out, { recursive: true });

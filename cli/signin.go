@@ -14,11 +14,26 @@ import (
 const playgroundLong = `Print a link that signs a browser in to the playground. It works once. The browser
 session lasts 12 hours and has the permissions of the access key that this command uses.`
 
+const consoleLong = `Print a link that signs a browser in to the console. It works once. The browser session
+lasts 12 hours and has the permissions of the access key that this command uses.
+
+If the browser is on another machine and the server listens on 127.0.0.1, forward its
+port first, there: ssh -L 9000:127.0.0.1:9000 USER@SERVER`
+
 func (a *app) playgroundCommand() *cobra.Command {
+	return a.signInCommand("playground", playgroundLong, func(s *client.SignIn) string { return s.Path })
+}
+
+func (a *app) consoleCommand() *cobra.Command {
+	return a.signInCommand("console", consoleLong, func(s *client.SignIn) string { return s.ConsolePath })
+}
+
+// signInCommand returns a command that prints a sign-in link to a page.
+func (a *app) signInCommand(page, long string, path func(*client.SignIn) string) *cobra.Command {
 	var ttl time.Duration
 	c := &cobra.Command{
-		Use: "playground", Short: "Print a link that signs a browser in",
-		Long: playgroundLong, Args: exactly(0, "no arguments"),
+		Use: page, Short: "Print a link that signs a browser in to the " + page,
+		Long: long, Args: exactly(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			api, err := a.connect()
 			if err != nil {
@@ -28,7 +43,10 @@ func (a *app) playgroundCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			url, err := linkOf(api.URL(), link)
+			if path(link) == "" {
+				return fmt.Errorf("the server is older than this program and has no %s: upgrade it", page)
+			}
+			url, err := linkOf(api.URL(), path(link))
 			if err != nil {
 				return err
 			}
@@ -44,10 +62,10 @@ func (a *app) playgroundCommand() *cobra.Command {
 }
 
 // linkOf returns the absolute URL of a sign-in link, given the URL of the API.
-func linkOf(api string, link *client.SignIn) (string, error) {
+func linkOf(api, path string) (string, error) {
 	at, err := origin(api)
 	if strings.HasSuffix(api, "/graphql") {
 		at += serverPath(api)
 	}
-	return at + link.Path, err
+	return at + path, err
 }

@@ -1,0 +1,111 @@
+package graph
+
+import (
+	"context"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/registry"
+)
+
+type (
+	whyResolver           struct{ *Resolver }
+	clusterHealthResolver struct{ *Resolver }
+)
+
+// Why returns the resolvers of an explanation's fields.
+func (r *Resolver) Why() generated.WhyResolver { return &whyResolver{r} }
+
+// ClusterHealth returns the resolvers of the computed fields of the cluster's health.
+func (r *Resolver) ClusterHealth() generated.ClusterHealthResolver { return &clusterHealthResolver{r} }
+
+func (r *queryResolver) Why(ctx context.Context, id *string, lookUpTag *bool) (*muster.Why, error) {
+	if id == nil {
+		return r.registry.WhyCluster(ctx), nil
+	}
+	return r.registry.Why(ctx, *id, value(lookUpTag))
+}
+
+func (r *clusterHealthResolver) Why(ctx context.Context, _ *muster.ClusterHealth) (*muster.Why, error) {
+	return r.registry.WhyCluster(ctx), nil
+}
+
+func (r *nodeResolver) Why(ctx context.Context, n *muster.Node) (*muster.Why, error) {
+	return r.at(ctx).WhyNode(ctx, n), nil
+}
+
+func (r *instanceResolver) Why(ctx context.Context, i *muster.Instance) (*muster.Why, error) {
+	return r.at(ctx).WhyInstance(ctx, i), nil
+}
+
+func (r *serviceResolver) Why(ctx context.Context, s *muster.Service) (*muster.Why, error) {
+	return r.at(ctx).WhyService(ctx, s), nil
+}
+
+func (r *appResolver) Why(ctx context.Context, a *muster.App) (*muster.Why, error) {
+	return r.at(ctx).WhyApp(ctx, a), nil
+}
+
+func (r *whyResolver) Cause(ctx context.Context, w *muster.Why) (*muster.Change, error) {
+	changes, err := r.changesIn(ctx, w, w.CauseID, new(registry.CauseDepth))
+	return registry.Cause(changes), err
+}
+
+func (r *whyResolver) Changes(ctx context.Context, w *muster.Why, first *int) ([]*muster.Change, error) {
+	return r.changesIn(ctx, w, w.LogID, first)
+}
+
+// changesIn returns the latest changes of an object at the time of an explanation.
+func (r *whyResolver) changesIn(ctx context.Context, w *muster.Why, id string, first *int) ([]*muster.Change, error) {
+	if w.Until == 0 {
+		return r.lastChanges(ctx, id, first)
+	}
+	limit, err := muster.PageInput{First: first}.Limit()
+	if err != nil {
+		return nil, err
+	}
+	return r.registry.ChangesOf(ctx, id, w.Until, limit)
+}
+
+func (r *whyResolver) Problems(_ context.Context, w *muster.Why, first *int) ([]*muster.Why, error) {
+	limit, err := muster.PageInput{First: first}.Limit()
+	return w.Problems[:min(len(w.Problems), limit)], err
+}
+
+func (r *subscriptionResolver) Overview(
+	ctx context.Context, after *muster.Cursor, at *time.Time,
+) (<-chan *muster.Overview, error) {
+	return transport.Produce(ctx, func(ctx context.Context, yield func(*muster.Overview) error) (err error) {
+		source := r.registry
+		if at != nil {
+			if source, err = source.StateAt(ctx, muster.Moment{Time: at}); err != nil {
+				return err
+			}
+		}
+		return source.Overview(ctx, after, yield)
+	}), nil
+}
+
+// defaultSpan is the span of a usage history when the caller passes null.
+const defaultSpan = time.Hour
+
+func spanOf(given *time.Duration) time.Duration {
+	if given == nil {
+		return defaultSpan
+	}
+	return *given
+}
+
+func (r *queryResolver) UsageHistory(ctx context.Context, id string, span *time.Duration) (*muster.UsageHistory, error) {
+	return r.registry.UsageHistory(ctx, id, spanOf(span))
+}
+
+func (r *subscriptionResolver) UsageHistory(
+	ctx context.Context, id string, span *time.Duration,
+) (<-chan *muster.UsageHistory, error) {
+	return transport.Produce(ctx, func(ctx context.Context, yield func(*muster.UsageHistory) error) error {
+		return r.registry.FollowUsage(ctx, id, spanOf(span), yield)
+	}), nil
+}

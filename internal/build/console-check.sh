@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# Runs the type checker, eslint and prettier on the console. With --install, it only installs its npm packages.
+#
+#   internal/build/console-check.sh [--install]
+set -euo pipefail
+cd "$(dirname "$0")/../../server/console/ui"
+
+if ! command -v npm >/dev/null; then
+	echo "check: left out: the types, eslint and prettier of the console: they need Node.js and npm" >&2
+	[ -z "${CI-}" ] && [ "${1-}" != --install ]
+	exit
+fi
+if [ ! node_modules/.package-lock.json -nt package-lock.json ]; then
+	npm ci --ignore-scripts --no-audit --no-fund --silent
+fi
+[ "${1-}" = --install ] || npm run --silent check

@@ -1,0 +1,135 @@
+package explain
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/phrase"
+)
+
+// App explains an app by its status and by the replicas that have a problem.
+func (e Explainer) App(a *muster.App) *muster.Why {
+	path := muster.AppPath(a.Project, a.Name)
+	w := e.begin(muster.KindApp, string(a.ID), path, e.AppVerdict(a))
+	w.Well = a.Status == muster.AppRunning || a.Status == muster.AppStopped
+	w.Summary = fmt.Sprintf("app %s (%s) is %s with %d of %d replicas ready",
+		path, a.ID, w.State, a.ReadyReplicas, a.Replicas)
+	switch {
+	case a.StatusReason != "":
+		w.because("%s", a.StatusReason)
+	case a.Status == muster.AppStopped:
+		w.because("it was stopped")
+		w.changeApp(a, "Start "+path, "start", "start it: %s", "")
+	case w.Severity == muster.SeverityOK:
+		w.because("all of its replicas run release %d and are healthy", a.CurrentRelease)
+	}
+	sick := w.replicas(a)
+	for _, o := range e.Facts.VolumeRecordsOf(a) {
+		for _, kept := range o.Kept {
+			w.because("a restore has kept the former data of %s as %s on %s", o.Name, kept.Name, kept.Node)
+		}
+	}
+	w.room(a)
+	if strings.Contains(a.StatusReason, "muster app recover") {
+		w.recover(a)
+	}
+	w.releases(a, sick)
+	return w.Why
+}
+
+// replicas adds the replicas that have a problem, and reports whether the app itself may be the cause of one.
+func (w answer) replicas(a *muster.App) (own bool) {
+	sick, _ := w.sickReplicas(a)
+	for _, s := range sick[:min(len(sick), named)] {
+		w.because("%s is %s: %s", s.Name, w.serviceState(s), w.serviceReason(s))
+		w.look("see %s", string(s.ID), s.Name)
+		own = own || !w.ServiceVerdict(s).Stale
+	}
+	if len(sick) > named {
+		w.because("%s have a problem too", phrase.Counted(len(sick)-named, "other replica"))
+	}
+	if len(sick) > 0 {
+		w.CauseID, w.Evidence = string(sick[0].ID), w.Facts.ServiceEvidence(sick[0])
+	}
+	return own
+}
+
+// changeApp advises a command of `muster app` whose mutation is the verb followed by App.
+func (w answer) changeApp(a *muster.App, title, verb, text, affects string) {
+	w.advise(muster.Remedy{
+		Title: title, Text: text, Affects: affects,
+		Command: "muster app " + verb + " " + w.Name, Mutation: mutation(verb+"App", "id", a.ID),
+	})
+}
+
+// room advises on replicas that fit on no node.
+func (w answer) room(a *muster.App) {
+	if a.WaitingReplicas == 0 || !strings.Contains(a.StatusReason, " for room: ") {
+		return
+	}
+	w.advise(muster.Remedy{Title: "Add a machine", Text: "add a node, or free room on one", Command: "muster token create"})
+	if fit := a.Replicas - a.WaitingReplicas; fit > 0 && (a.CurrentRelease == 0 || !a.RollsOut()) {
+		w.advise(muster.Remedy{
+			Title: fmt.Sprintf("Scale to %d", fit), Text: "or run only the replicas that fit: %s",
+			Command:  fmt.Sprintf("muster app scale %s %d", w.Name, fit),
+			Mutation: mutation("scaleApp", "id", a.ID, "replicas", fit),
+		})
+	}
+}
+
+func (w answer) recover(a *muster.App) {
+	affects := w.Name + " starts on another node"
+	for _, o := range w.Facts.VolumeRecordsOf(a) {
+		if len(o.Backups) > 0 {
+			affects += fmt.Sprintf("; volume %s loses what was written after %s",
+				o.Name, o.Backups[0].At.UTC().Format(time.RFC3339))
+		}
+	}
+	w.changeApp(a, "Recover "+w.Name, "recover", "if its node will not return: %s", affects)
+}
+
+// releases advises on a rollout that has failed or is paused, and on replicas that fail in the current release.
+func (w answer) releases(a *muster.App, sick bool) {
+	back := func(number int, text string) {
+		w.changeApp(a, fmt.Sprintf("Roll back to release %d", number), "rollback", text,
+			fmt.Sprintf("the replicas of %s are replaced by those of release %d", w.Name, number))
+	}
+	switch failed := w.failedRelease(a); {
+	case a.Paused:
+		w.advise(muster.Remedy{
+			Title: "Resume the rollout", Text: "continue with %s",
+			Command: "muster app resume " + w.Name, Mutation: mutation("resumeRollout", "id", a.ID),
+		})
+		if a.CurrentRelease > 0 && a.RollsOut() {
+			back(a.CurrentRelease, "or undo the rollout with %s")
+		}
+	case a.Desired != muster.WantRunning:
+	case failed != nil:
+		if !strings.Contains(a.StatusReason, failed.StatusReason) {
+			w.because("release %d has failed: %s", failed.Number, failed.StatusReason)
+		}
+		w.CauseID = failed.ID
+		w.advise(muster.Remedy{
+			Title: "See the releases", Text: fmt.Sprintf("see why release %d has failed, with %%s", failed.Number),
+			Command: "muster app history " + w.Name, Object: string(a.ID),
+		})
+		if a.CurrentRelease > 0 {
+			w.changeApp(a, fmt.Sprintf("Stay on release %d", a.CurrentRelease), "restart",
+				"deploy a corrected release, or make the running one the latest again: %s",
+				"the replicas of "+w.Name+" are replaced by equal ones, as in a rollout")
+		} else {
+			w.changeApp(a, "Remove "+w.Name, "remove", "deploy a corrected release, or remove the app: %s",
+				"app "+w.Name+" is deleted with its releases; volumes stay")
+		}
+	case a.RollsOut() && a.CurrentRelease > 0 && w.Severity.IsProblem():
+		back(a.CurrentRelease, "undo the rollout with %s")
+	case sick && !a.RollsOut():
+		w.changeApp(a, "Restart "+w.Name, "restart", "replace its replicas: %s",
+			"the replicas of "+w.Name+" are replaced by equal ones, as in a rollout")
+		if a.PreviousRelease > 0 {
+			back(a.PreviousRelease, "or return to the previous release: %s")
+		}
+	}
+}

@@ -1,0 +1,245 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/phrase"
+)
+
+// Instance explains an instance.
+func (e Explainer) Instance(i *muster.Instance) *muster.Why {
+	w := e.begin(muster.KindInstance, string(i.ID), i.Name, e.InstanceVerdict(i))
+	w.Evidence = e.Facts.InstanceEvidence(i)
+	w.Summary = fmt.Sprintf("instance %s is %s", label(i.ID, i.Name), i.Status)
+	n := e.liveNode(i)
+	if n != nil {
+		w.Summary += " on " + string(n.ID)
+	}
+	w.Summary += remark(w.Verdict)
+	w.instance(i, n)
+	w.itsServices(i, n)
+	said := len(w.Because)
+	w.Well = said == 0
+	if n != nil {
+		w.nodeConditions(n, w.ID)
+	}
+	switch {
+	case said > 0:
+	case len(w.Because) == 0:
+		w.because("its process runs, and its node and services are healthy")
+	default:
+		w.Because = slices.Insert(w.Because, 0, "its process runs, and its services are well")
+	}
+	w.itsImage(i)
+	return w.Why
+}
+
+// remark continues a summary whose status alone would mislead.
+func remark(v muster.Verdict) string {
+	switch v.State {
+	case stuck:
+		return ", and is stuck"
+	case unreachable:
+		return ", as far as is known: the node is silent"
+	case unstable:
+		return ", and keeps crashing"
+	}
+	return ""
+}
+
+func (e Explainer) liveNode(i *muster.Instance) *muster.Node {
+	if n := e.View.NodeByUID(i.NodeUID); n != nil && n.Live() {
+		return n
+	}
+	return nil
+}
+
+// instance explains the status of an instance. n is its node, if that is in the cluster.
+func (w answer) instance(i *muster.Instance, n *muster.Node) {
+	ofNode := ""
+	if isSilent(n) {
+		ofNode = fmt.Sprintf("its node %s is %s: %s", n.ID, n.Status, n.StatusReason)
+	}
+	switch i.Status {
+	case muster.Pending:
+		w.waits(i)
+	case muster.Running:
+		w.blameNode(n, ofNode)
+	case muster.Provisioning:
+		w.because("its node is preparing it: %s", i.StatusReason)
+		w.blameNode(n, ofNode)
+		w.follow("--instance", string(i.ID))
+	case muster.Failed, muster.Stopped:
+		w.ended(i)
+	case muster.Lost:
+		w.because("%s", orNothing(i.StatusReason))
+		w.advise(muster.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or launch another one"})
+		w.terminate(i, "or give it up: %s")
+	case muster.Unknown:
+		w.because("its node runs it, but the server has no record of it: %s", i.StatusReason)
+		w.adopt(i.ID, "manage it: %s")
+		w.terminate(i, "or terminate it: %s")
+	case muster.Stopping, muster.Terminating:
+		w.because("%s", orNothing(i.StatusReason))
+		w.ends(n, ofNode)
+	default:
+		w.because("%s", orNothing(i.StatusReason))
+	}
+}
+
+// blameNode names a silent node as the cause. Without a reason it does nothing.
+func (w answer) blameNode(n *muster.Node, reason string) {
+	if reason != "" {
+		w.because("%s", reason)
+		w.look("check its node: %s", string(n.ID), "node "+string(n.ID))
+		w.CauseID = string(n.UID)
+	}
+}
+
+// ends explains why something that should end does not.
+func (w answer) ends(n *muster.Node, ofNode string) {
+	switch {
+	case ofNode != "":
+		w.blameNode(n, "its node has to stop it first: "+ofNode)
+		w.removeNode(n)
+	case w.State == stuck && n != nil:
+		w.because("its node has not confirmed the end for more than %s", phrase.Span(stuckAfter))
+		w.advise(muster.Remedy{
+			Title: "Read the log of the agent", Text: "read the log of the agent on " + n.Hostname + ": %s",
+			Command: "journalctl -u muster-agent -n 50", Host: n.Hostname,
+		})
+	}
+}
+
+func (w answer) follow(flag, id string) {
+	w.advise(muster.Remedy{
+		Title: "Follow its progress", Text: "follow its progress: %s", Command: "muster watch " + flag + " " + id,
+	})
+}
+
+func (w answer) adopt(id muster.InstanceID, text string) {
+	w.advise(muster.Remedy{
+		Title: "Adopt it", Text: text,
+		Command: "muster instance adopt " + string(id), Mutation: mutation("adoptInstance", "id", id),
+	})
+}
+
+func (w answer) terminate(i *muster.Instance, text string) {
+	w.advise(muster.Remedy{
+		Title: "Terminate " + i.Name, Text: text,
+		Command: "muster instance terminate " + string(i.ID), Mutation: mutation("terminateInstance", "id", i.ID),
+		Affects: fmt.Sprintf("instance %s ends with its services, and its disk is deleted; volumes stay",
+			label(i.ID, i.Name)),
+	})
+}
+
+// waits explains why no node accepts the instance.
+func (w answer) waits(i *muster.Instance) {
+	refusals := w.Facts.Refusals(i)
+	for _, r := range refusals {
+		w.because("node %s cannot run it: %s", r.NodeID, r.Reason)
+		if strings.Contains(r.Reason, "lacks the image") {
+			w.advise(muster.Remedy{
+				Title: "Pull the image", Text: "import the image, or pull it: %s",
+				Command: "muster image pull REFERENCE --as " + i.BaseImage,
+			})
+		}
+		if strings.Contains(r.Reason, "cordoned") {
+			w.uncordon(r.NodeID, "allow new instances on the node: %s")
+		}
+	}
+	if len(refusals) == 0 {
+		w.because("%s", orNothing(i.StatusReason))
+	}
+	if i.QueueDeadline != nil {
+		w.because("it waits until %s at most, and then becomes FAILED", i.QueueDeadline.Format(time.RFC3339))
+	}
+	w.advise(muster.Remedy{
+		Title: "Add a machine", Text: "add a node or free resources: it is placed as soon as a node has room",
+		Command: "muster token create",
+	})
+	w.terminate(i, "or cancel it: %s")
+}
+
+// ended explains why the instance does not run.
+func (w answer) ended(i *muster.Instance) {
+	w.because("%s", orNothing(i.StatusReason))
+	if i.ExitCode != nil && !strings.Contains(i.StatusReason, "status") {
+		w.because("its process exited with status %d", *i.ExitCode)
+	}
+	if last := lastLines(i.Output); last != "" {
+		w.because("its last output:\n%s", last)
+	}
+	start := muster.Remedy{
+		Title: "Start " + i.Name, Text: "start it: %s",
+		Command: "muster instance start " + string(i.ID), Mutation: mutation("startInstance", "id", i.ID),
+	}
+	if i.Desired == muster.WantStopped && i.Status == muster.Stopped {
+		w.advise(start)
+		return
+	}
+	w.output("read all of its output: %s", string(i.ID))
+	start.Text = "start it again: %s"
+	w.advise(start)
+	if i.Status == muster.Failed && w.Kind == muster.KindInstance {
+		w.terminate(i, "or delete it: %s")
+	}
+}
+
+func (w answer) output(text, id string) {
+	w.advise(muster.Remedy{Title: "Read the output", Text: text, Command: "muster logs " + id, Object: id})
+}
+
+// itsServices adds the unhealthy services of a running instance.
+func (w answer) itsServices(i *muster.Instance, n *muster.Node) {
+	if i.Status != muster.Running || isSilent(n) { // its reason also applies to the services
+		return
+	}
+	for _, s := range w.View.ServicesOf(i.ID) {
+		fine := s.Health == muster.HealthOK || s.Desired != muster.WantRunning
+		if s.Gone() || fine && !w.serviceVerdict(s, i, n).Severity.IsProblem() {
+			continue
+		}
+		w.because("its service %s (%s) is %s: %s", s.ID, s.Name, w.serviceState(s), w.serviceReason(s))
+		w.look("check the service: %s", string(s.ID), "service "+s.Name)
+		w.CauseID = string(s.ID)
+	}
+}
+
+// itsImage adds a note if an instance's image is no longer the newest of its name or tag. That is no problem.
+func (w answer) itsImage(i *muster.Instance) {
+	image := w.View.Image(i.BaseImage)
+	if i.ImageDigest == "" || i.Status == muster.Terminated || image == nil || image.OCI == nil {
+		return
+	}
+	runs, tag := phrase.ShortDigest(i.ImageDigest), w.Facts.Tag(image.Name)
+	switch {
+	case tag != nil && tag.Digest != "" && tag.Digest != image.Digest && tag.Digest != i.ImageDigest:
+		w.because("the tag %s has moved on to %s; the instance keeps %s, also when it restarts",
+			image.OCI.Reference, phrase.ShortDigest(tag.Digest), runs)
+		r := pull(image.Name, image.OCI.Reference)
+		r.Text = "to update, run %s, remove it with --wait, and deploy or launch it again"
+		w.advise(r)
+	case image.Digest != i.ImageDigest:
+		w.because("the image %s has moved on to %s; the instance keeps %s, also when it restarts",
+			image.Name, phrase.ShortDigest(image.Digest), runs)
+		w.advise(muster.Remedy{Title: "Update", Text: "to update, remove it with --wait, and deploy or launch it again"})
+	case tag != nil && tag.Problem != "":
+		w.because("it is unknown whether the tag of its image has moved; restarts do not depend on that: %s",
+			tag.Problem)
+	}
+}
+
+// pull returns a remedy, without its text, that pulls an image.
+func pull(name, reference string) muster.Remedy {
+	r, input := muster.Remedy{Title: "Pull again", Command: "muster image pull " + reference}, []any{"reference", reference}
+	if muster.CheckName("name", name) == nil {
+		r.Command, input = r.Command+" --as "+name, append(input, "name", name)
+	}
+	r.Mutation = mutation("pullImage", input...)
+	return r
+}

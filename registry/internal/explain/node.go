@@ -1,0 +1,158 @@
+package explain
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/phrase"
+)
+
+// Node explains a node.
+func (e Explainer) Node(n *muster.Node) *muster.Why {
+	w := e.begin(muster.KindNode, string(n.ID), string(n.ID), e.NodeVerdict(n))
+	w.LogID, w.CauseID, w.Evidence = string(n.UID), string(n.UID), e.Facts.NodeEvidence(n)
+	w.Summary = fmt.Sprintf("node %s is %s for %s", n.ID, n.Status, phrase.Ago(e.Now, n.StatusSince))
+	switch n.Status {
+	case muster.Healthy:
+		if w.State != string(n.Status) {
+			w.Summary = fmt.Sprintf("node %s is %s", n.ID, w.State)
+		}
+		if w.Well = n.Schedulable; n.Schedulable {
+			w.because("%s, and it accepts %s", w.lastBeat(n), newInstances(n))
+		}
+	case muster.Unhealthy:
+		w.silent(n)
+	default:
+		w.because("%s", n.StatusReason)
+		w.advise(muster.Remedy{
+			Title: "Forget " + string(n.ID), Text: "start its agent again to bring the node back, or delete the node: %s",
+			Command: "muster node forget " + string(n.ID), Mutation: mutation("forgetNode", "id", n.ID),
+			Affects: fmt.Sprintf("node %s is deleted%s", n.ID, w.instancesOn(n, ", and these instances are terminated: ")),
+		})
+	}
+	w.nodeConditions(n)
+	switch {
+	case !n.Live():
+	case n.Drain != nil:
+		w.because("a drain began at %s; it accepts no new instances", n.Drain.Since.Format(time.RFC3339))
+		w.uncordon(n.ID, "allow new instances again: %s")
+	case !n.Schedulable:
+		w.because("it is cordoned and accepts no new instances")
+		w.uncordon(n.ID, "allow new instances again: %s")
+	}
+	return w.Why
+}
+
+func (w answer) uncordon(id muster.NodeID, text string) {
+	w.advise(muster.Remedy{
+		Title: "Uncordon " + string(id), Text: text,
+		Command: "muster node uncordon " + string(id), Mutation: mutation("uncordonNode", "id", id),
+	})
+}
+
+// lastBeat says when the last heartbeat was received. After a restart of the server, this can be long ago.
+func (w answer) lastBeat(n *muster.Node) string {
+	if at := w.Facts.LastSeen(n); !at.IsZero() {
+		return "its last heartbeat came " + phrase.Ago(w.Now, at) + " ago"
+	}
+	return "its agent sends heartbeats"
+}
+
+// newInstances says whether the node's conditions prevent new instances.
+func newInstances(n *muster.Node) string {
+	if slices.ContainsFunc(n.Conditions, func(c muster.NodeCondition) bool {
+		return c.Code == muster.DiskFull || c.Code == muster.DiskReadOnly || c.Code == muster.CapacityExceeded
+	}) {
+		return "no new instances"
+	}
+	return "new instances"
+}
+
+// silent adds what the server observed of an unreachable node.
+func (w answer) silent(n *muster.Node) {
+	w.because("%s", n.StatusReason)
+	if e := w.Evidence; e != nil && e.Silence != nil {
+		w.because("its last heartbeat was %s ago; %s missed since then",
+			phrase.Span(e.Silence.Round(time.Second)), phrase.Counted(*e.MissedBeats, "heartbeat"))
+	}
+	if names := w.instancesOn(n, "it is unknown whether its instances still run: "); names != "" {
+		w.because("%s", names)
+	}
+	w.advise(muster.Remedy{
+		Title: "Check its agent", Text: "check its agent on " + n.Hostname + ": %s",
+		Command: "systemctl status muster-agent", Host: n.Hostname,
+	})
+	w.advise(muster.Remedy{
+		Title: "Check the machine", Text: "check the machine, there: %s", Command: "muster doctor", Host: n.Hostname,
+	})
+	w.advise(muster.Remedy{
+		Title: "Check the connection", Text: "check the connection: request the server's /healthz from there",
+	})
+	w.removeNode(n)
+}
+
+func (w answer) removeNode(n *muster.Node) {
+	w.advise(muster.Remedy{
+		Title: "Remove " + string(n.ID), Text: "if the machine will not return: %s",
+		Command: "muster node remove --force " + string(n.ID), Mutation: mutation("removeNode", "id", n.ID),
+		Affects: fmt.Sprintf("node %s leaves the cluster and needs a new token to join again%s",
+			n.ID, w.instancesOn(n, "; these instances are lost: ")),
+	})
+}
+
+// instancesOn returns the prefix and the names of a node's instances, or "" when it has none.
+func (w answer) instancesOn(n *muster.Node, prefix string) string {
+	var names []string
+	for i := range w.View.InstancesOn(n.UID) {
+		if i.Status != muster.Terminated {
+			names = append(names, i.Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return prefix + some(names)
+}
+
+// largeDirectories matches the command in the message of a full disk.
+var largeDirectories = regexp.MustCompile(`du .+ \| sort -[a-z]+`)
+
+// nodeConditions adds the problems of the whole node and of the given objects. The answer about a node itself also has
+// the services that flap on it.
+func (w answer) nodeConditions(n *muster.Node, objects ...string) {
+	ofNode := w.Kind == muster.KindNode
+	for _, c := range n.Conditions {
+		concerns := c.Object == "" || slices.Contains(objects, c.Object) ||
+			ofNode && (c.Code == muster.ServiceFlapping || isOfNode(c))
+		// The status of the service already shows that it has failed.
+		if !concerns || c.Code == muster.FailedService {
+			continue
+		}
+		w.Well = w.Well && c.Notice
+		w.because("node %s: %s", n.ID, c.Message)
+		onHost := muster.Remedy{
+			Title: "Repair it", Text: "run on " + n.Hostname + ", as root: %s", Command: c.Fix, Host: n.Hostname,
+		}
+		if c.Code == muster.DiskFull && c.Fix == "" {
+			onHost.Title, onHost.Command = "Find what fills the disk", largeDirectories.FindString(c.Message)
+		}
+		if onHost.Command != "" {
+			w.advise(onHost)
+		}
+		if ofNode && !c.Notice && isOfNode(c) && n.Status == muster.Healthy && n.Drain == nil {
+			w.drain(n)
+		}
+	}
+}
+
+func (w answer) drain(n *muster.Node) {
+	w.advise(muster.Remedy{
+		Title: "Drain " + string(n.ID), Text: "or move its replicas to other nodes: %s",
+		Command: "muster node drain " + string(n.ID), Mutation: mutation("drainNode", "id", n.ID),
+		Affects: fmt.Sprintf("node %s gets no new instances, and replicas of apps move away%s",
+			n.ID, w.instancesOn(n, "; it runs ")),
+	})
+}

@@ -1,0 +1,245 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/phrase"
+)
+
+// Service explains a service.
+func (e Explainer) Service(s *muster.Service) *muster.Why {
+	w := e.begin(muster.KindService, string(s.ID), s.Name, e.ServiceVerdict(s))
+	w.Evidence = e.Facts.ServiceEvidence(s)
+	w.Summary = fmt.Sprintf("service %s (%s) is %s in %s", s.ID, s.Name, e.serviceState(s), s.InstanceID)
+	i := e.View.AnyInstance(s.InstanceID)
+	var n *muster.Node
+	if i != nil {
+		n = e.liveNode(i)
+	}
+	if n != nil {
+		w.Summary += " on " + string(n.ID)
+	}
+	w.Summary += remark(w.Verdict)
+	switch {
+	case s.Status == muster.ServiceRemoved:
+		w.because("%s", s.StatusReason)
+		return w.Why
+	case i == nil:
+		w.because("its instance %s is gone", s.InstanceID)
+		w.advise(muster.Remedy{Title: "Deploy it again", Text: "deploy it again into another instance"})
+		return w.Why
+	case s.Status == muster.ServiceRemoving, s.Status == muster.ServiceStopping && w.State == stuck:
+		w.because("%s", orNothing(s.StatusReason))
+		if isSilent(n) {
+			w.ends(n, fmt.Sprintf("node %s is %s", n.ID, n.Status))
+		} else {
+			w.ends(n, "")
+		}
+		return w.Why
+	case i.Status == muster.Running && isSilent(n):
+		w.instance(i, n)
+	case i.Status != muster.Running && s.Desired == muster.WantRunning && s.Status != muster.ServiceUnknown:
+		w.because("its instance %s is %s", i.ID, i.Status)
+		w.CauseID = string(i.ID)
+		w.instance(i, n)
+	default:
+		w.service(s)
+	}
+	if n != nil {
+		w.nodeConditions(n, w.ID, string(i.ID))
+	}
+	w.itsImage(i)
+	return w.Why
+}
+
+func (e Explainer) serviceState(s *muster.Service) string {
+	if health, _ := e.Facts.Health(s); s.Status == muster.ServiceRunning {
+		return string(s.Status) + " and " + string(health)
+	}
+	return string(s.Status)
+}
+
+func (e Explainer) serviceReason(s *muster.Service) string {
+	health, reason := e.Facts.Health(s)
+	if health != muster.HealthOK || s.Status != muster.ServiceRunning {
+		return cmp.Or(reason, s.StatusReason)
+	}
+	if e.ServiceVerdict(s).State == unstable {
+		return "it has been restarted " + phrase.Counted(s.Restarts, "time")
+	}
+	if i := e.View.AnyInstance(s.InstanceID); i != nil && e.liveNode(i) != nil {
+		for _, c := range e.liveNode(i).Conditions {
+			if c.Object == string(s.ID) && !c.Notice {
+				return c.Message
+			}
+		}
+	}
+	return cmp.Or(e.Facts.Withheld(s), s.StatusReason)
+}
+
+// service explains the status of a service whose instance is not to blame.
+func (w answer) service(s *muster.Service) {
+	switch s.Status {
+	case muster.ServiceRunning:
+		w.runs(s)
+	case muster.ServiceDeploying, muster.ServicePending:
+		w.because("its node is preparing it: %s", s.StatusReason)
+		w.follow("--service", string(s.ID))
+	case muster.ServiceStopped, muster.ServiceStopping:
+		w.because("%s", stoppedBecause(s))
+		w.change(s, "start", "start it: %s", "")
+	case muster.ServiceRestarting:
+		w.because("%s", orNothing(s.StatusReason))
+		w.crashes(s)
+	case muster.ServiceUnknown:
+		w.because("%s", orNothing(s.StatusReason))
+		w.because("its process and its node port stay unchanged until you decide; until then it is not in the " +
+			"discovery feed")
+		w.adopt(s.InstanceID, "manage it again, with its instance: %s")
+		w.change(s, "remove", "or remove it: %s", "is stopped and deleted")
+	case muster.ServiceLost:
+		w.because("%s", orNothing(s.StatusReason))
+		w.advise(muster.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or deploy it again"})
+	default:
+		w.because("%s", orNothing(s.StatusReason))
+		if s.ExitCode != nil && !strings.Contains(s.StatusReason, "status") {
+			w.because("its process exited with status %d", *s.ExitCode)
+		}
+		w.looks(s)
+		w.change(s, "restart", "correct the cause, then restart it: %s", "")
+	}
+}
+
+// change advises to start, stop, restart or remove a service. effect says what is lost, if anything is.
+func (w answer) change(s *muster.Service, verb, text, effect string) {
+	r := muster.Remedy{
+		Title: strings.ToUpper(verb[:1]) + verb[1:] + " " + s.Name, Text: text,
+		Command: "muster service " + verb + " " + string(s.ID), Mutation: mutation(verb+"Service", "id", s.ID),
+	}
+	if effect != "" {
+		r.Affects = fmt.Sprintf("service %s %s", label(s.ID, s.Name), effect)
+	}
+	w.advise(r)
+}
+
+// crashes explains a service that its restart policy starts again and again.
+func (w answer) crashes(s *muster.Service) {
+	w.because("its restart policy (%s) has restarted it %s",
+		phrase.Restart(s.Restart), phrase.Counted(s.Restarts, "time"))
+	w.looks(s)
+	if s.Replica == nil {
+		w.change(s, "stop", "stop it until you have corrected the cause: %s", "stays stopped until you start it")
+	}
+}
+
+// lowestFree is the lowest port on which unprivileged users can listen.
+const lowestFree = 1024
+
+// looks advises where to find the cause of a failure.
+func (w answer) looks(s *muster.Service) {
+	w.logs(s)
+	if s.Port > 0 && s.Port < lowestFree && s.User == "" && listened(s.StatusReason) {
+		w.advise(muster.Remedy{Title: "Use another port", Text: fmt.Sprintf(
+			"only root can listen on ports below %d: use a higher port, or deploy it with --user root", lowestFree)})
+	}
+}
+
+// listened reports whether the process started and was then denied something, which may be a port.
+func listened(reason string) bool {
+	return strings.Contains(strings.ToLower(reason), "permission denied") && !strings.Contains(reason, "could not start")
+}
+
+// logs advises where to read the output. For a registered process, this is the output of its instance.
+func (w answer) logs(s *muster.Service) {
+	if s.Announced {
+		w.output("read the output of its instance: %s", string(s.InstanceID))
+		return
+	}
+	w.output("read its output: %s", string(s.ID))
+}
+
+// stoppedBecause explains why a service is stopped as intended.
+func stoppedBecause(s *muster.Service) string {
+	switch {
+	case s.StatusReason != "":
+		return s.StatusReason
+	case s.Desired == muster.WantStopped:
+		return "it was stopped; the changes below show by whom"
+	case s.ExitCode != nil:
+		return fmt.Sprintf("its process exited with status %d", *s.ExitCode)
+	}
+	return orNothing("")
+}
+
+// noNodePort begins the reason that an agent reports for a service whose node port it cannot forward.
+const noNodePort = "its node port is not available"
+
+// runs explains the health of a running service by its node port and its checks.
+func (w answer) runs(s *muster.Service) {
+	health, reason := w.Facts.Health(s)
+	if strings.HasPrefix(reason, noNodePort) {
+		w.because("%s", reason)
+		w.advise(muster.Remedy{Title: "Repair the node", Text: "correct the cause on its node, which keeps retrying"})
+		w.change(s, "remove", "or remove it, and deploy it with another --publish: %s", "is stopped and deleted")
+	}
+	found := map[string]muster.CheckResult{}
+	for _, r := range w.Facts.CheckResults(s) {
+		found[r.Name] = r
+	}
+	for _, c := range s.Checks {
+		if r := found[c.Name]; r.Status != muster.CheckOK {
+			w.check(s, c, r)
+		}
+	}
+	switch {
+	case health == muster.HealthOK:
+		w.Well = true
+		w.because("its process runs, and all of its checks are OK")
+		if reason := w.Facts.Withheld(s); reason != "" {
+			w.because("it is not in the discovery feed, so load balancers do not get it: %s", reason)
+		}
+	case len(w.Because) == 0:
+		w.because("%s", orNothing(cmp.Or(reason, s.StatusReason)))
+		w.logs(s)
+	}
+	if w.State == unstable {
+		w.crashes(s)
+	}
+}
+
+// check adds the result of a failing check and how to investigate it.
+func (w answer) check(s *muster.Service, c muster.Check, r muster.CheckResult) {
+	what := phrase.Check(c, s.Port)
+	if r.At == nil && r.Status != muster.CheckCritical && r.Status != muster.CheckWarning {
+		w.because("its check %s (%s) has no result yet; it runs every %s", c.Name, what, phrase.Span(c.Interval))
+		w.follow("--service", string(s.ID))
+		return
+	}
+	text := fmt.Sprintf("its check %s (%s) is %s", c.Name, what, r.Status)
+	if r.Since != nil {
+		text += " for " + phrase.Ago(w.Now, *r.Since)
+	}
+	if last := lastLines(r.Output); last != "" {
+		text += ", and says:\n" + last
+	}
+	w.because("%s", text)
+	w.logs(s)
+	switch c.Kind {
+	case muster.ExecCheck:
+		w.advise(muster.Remedy{
+			Title: "Run the check", Text: "run the check yourself: %s",
+			Command: fmt.Sprintf("muster exec %s -- %s", s.ID, phrase.Words(c.Command)),
+		})
+	case muster.TTLCheck:
+		w.advise(muster.Remedy{
+			Title: "Report the check", Text: "report its status within the interval: %s",
+			Command: fmt.Sprintf("muster service check %s %s ok", s.ID, c.Name),
+		})
+	}
+	if !s.Announced && r.Status == muster.CheckCritical {
+		w.change(s, "restart", "or restart it: %s", "is stopped and started again")
+	}
+}

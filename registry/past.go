@@ -1,0 +1,170 @@
+package registry
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Archive is a History that can also be read by time and backwards.
+type Archive interface {
+	// PositionAtTime returns the position of the newest change that is not later than a time. COMPACTED: the log begins
+	// later.
+	PositionAtTime(ctx context.Context, at time.Time) (muster.Position, error)
+	// NewestChanges returns the newest change up to a revision of each object that existed then, without internal
+	// ones. COMPACTED: the revision is below the floor.
+	NewestChanges(ctx context.Context, revision int64) ([]*muster.Change, error)
+	// ChangesBefore returns up to limit changes below a revision, newest first, without internal ones.
+	ChangesBefore(ctx context.Context, f muster.TimelineFilter, before int64, limit int) ([]*muster.Change, error)
+	// AuditMatching returns up to limit audit entries below an id, newest first. targets replaces f.ObjectID.
+	AuditMatching(
+		ctx context.Context, f muster.TimelineFilter, targets []string, before int64, limit int,
+	) ([]*muster.AuditEntry, error)
+}
+
+func (r *Registry) archive() (Archive, error) {
+	if a, ok := r.History.(Archive); ok {
+		return a, nil
+	}
+	return nil, muster.Errorf(muster.Invalid, "the store of this server cannot read its change log by time")
+}
+
+// past is the state at a position of the change log.
+type past struct {
+	cursor  muster.Cursor
+	at      time.Time                 // of its newest change
+	newest  map[string]*muster.Change // by object
+	commits *state.Committer          // never runs
+	loaded  time.Time
+}
+
+// pastKept is the time for which a past state stays in memory, for the other queries of a page.
+const pastKept = time.Minute
+
+// pasts caches the last two past states, which a difference needs.
+type pasts struct {
+	loading chan struct{} // has room for one, so that readers of the past take at most one core
+	mu      sync.Mutex
+	recent  []*past
+}
+
+func (p *pasts) find(c muster.Cursor) *past {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if k := slices.IndexFunc(p.recent, func(o *past) bool { return o.cursor == c }); k >= 0 {
+		return p.recent[k]
+	}
+	return nil
+}
+
+func (p *pasts) add(o *past) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	o.loaded = time.Now()
+	p.recent = append([]*past{o}, p.recent[:min(len(p.recent), 1)]...)
+}
+
+func (p *pasts) expire() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.recent = slices.DeleteFunc(p.recent, func(o *past) bool { return time.Since(o.loaded) > pastKept })
+}
+
+// StateAt returns a registry that answers queries with the objects of a past moment. It must not be used for mutations
+// or for subscriptions to changes. It lacks what the change log lacks: secrets, output, heartbeats, and conditions that
+// are not stored. COMPACTED: the change log no longer has that moment.
+func (r *Registry) StateAt(ctx context.Context, m muster.Moment) (*Registry, error) {
+	p, err := r.pastAt(ctx, "", m)
+	if err != nil {
+		return nil, err
+	}
+	at := p.at
+	if m.Time != nil {
+		at = state.Stamp(earlier(*m.Time, r.opts.Now()))
+	}
+	then := &Registry{Deps: Deps{History: r.History, Logger: r.Logger}, opts: r.opts, commits: p.commits, past: p}
+	then.opts.Now, then.present = func() time.Time { return at }, r
+	return then, nil
+}
+
+func earlier(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return a
+	}
+	return b
+}
+
+// pastAt loads the state at a moment. field names the moment in errors.
+func (r *Registry) pastAt(ctx context.Context, field string, m muster.Moment) (*past, error) {
+	archive, err := r.archive()
+	if err != nil {
+		return nil, err
+	}
+	cursor := muster.Cursor{Epoch: r.View().Meta().Epoch}
+	switch {
+	case (m.Cursor == nil) == (m.Time == nil):
+		return nil, muster.InvalidField(field+"time", "give either a time or a cursor")
+	case m.Cursor != nil:
+		cursor.Position, err = r.Hub.Check(ctx, *m.Cursor)
+	default:
+		cursor.Position, err = archive.PositionAtTime(ctx, *m.Time)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if p := r.pasts.find(cursor); p != nil {
+		return p, nil
+	}
+	select {
+	case r.pasts.loading <- struct{}{}:
+		defer func() { <-r.pasts.loading }()
+	case <-ctx.Done():
+		return nil, muster.Errorf(muster.Unavailable, "the server is busy with other past states: %w", ctx.Err())
+	}
+	if p := r.pasts.find(cursor); p != nil {
+		return p, nil
+	}
+	changes, err := archive.NewestChanges(ctx, cursor.Revision)
+	if err != nil {
+		return nil, err
+	}
+	p, err := r.rebuild(cursor, changes)
+	if err == nil {
+		r.pasts.add(p)
+	}
+	return p, err
+}
+
+// rebuild makes a state from the newest changes of its objects.
+func (r *Registry) rebuild(cursor muster.Cursor, changes []*muster.Change) (*past, error) {
+	p := &past{cursor: cursor, newest: make(map[string]*muster.Change, len(changes))}
+	s := &muster.State{ClusterUID: r.View().Meta().ClusterUID, Epoch: cursor.Epoch, Head: cursor.Position}
+	for _, c := range changes {
+		p.newest[c.ObjectID], p.at = c, later(p.at, c.At)
+		state.Add(s, c)
+	}
+	p.commits = state.NewCommitter(state.CommitterOptions{Ports: r.ports(), FreeShare: r.opts.Scheduler.FreeShare})
+	return p, p.commits.Load(s, p.at)
+}
+
+// Moment returns the position and the time of the registry's state.
+func (r *Registry) Moment() (muster.Cursor, time.Time) {
+	m := r.View().Meta()
+	return muster.Cursor{Epoch: m.Epoch, Position: m.Head}, r.opts.Now()
+}
+
+// IsPast reports whether the registry is a result of StateAt.
+func (r *Registry) IsPast() bool { return r.past != nil }
+
+// ChangesOf returns the n newest changes of an object up to a revision, newest first.
+func (r *Registry) ChangesOf(ctx context.Context, objectID string, until int64, n int) ([]*muster.Change, error) {
+	archive, err := r.archive()
+	if err != nil {
+		return nil, err
+	}
+	return archive.ChangesBefore(ctx, muster.TimelineFilter{ObjectID: &objectID}, until+1, n)
+}

@@ -1,0 +1,153 @@
+package registry
+
+import (
+	"context"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/registry/internal/explain"
+)
+
+// facts implements explain.Facts.
+type facts struct {
+	*Registry
+	ctx       context.Context
+	v         View
+	lookUpTag bool
+}
+
+func (r *Registry) explainer(ctx context.Context, lookUpTag bool) explain.Explainer {
+	v := r.Seen(ctx).view()
+	e := explain.Explainer{View: v, Facts: facts{r, ctx, v, lookUpTag}, Now: r.opts.Now()}
+	if r.past != nil {
+		e.Until = r.past.cursor.Revision
+	}
+	return e
+}
+
+func (f facts) Health(s *muster.Service) (muster.ServiceHealth, string) {
+	w := health(f.v, s)
+	return w.Health, w.Reason
+}
+
+func (f facts) Withheld(s *muster.Service) string {
+	if f.v.HasEntries(s.ID) || !f.IsWithheld(s) {
+		return ""
+	}
+	return f.NotRegistered(s)
+}
+
+func (f facts) Refusals(i *muster.Instance) []*muster.Refusal {
+	refusals, _ := f.Seen(f.ctx).PendingBecause(i, nil) // only a length can be invalid
+	return refusals
+}
+
+func (f facts) Conditions() []*muster.Condition { return f.conditions(f.v) }
+
+func (f facts) FailedPulls() []explain.FailedPull {
+	if !f.v.Scope.All() {
+		return nil
+	}
+	return f.pulls.failures(f.v, f.opts.Now())
+}
+
+func (f facts) Tag(image string) *muster.ImageTag {
+	if !f.lookUpTag {
+		return nil
+	}
+	return f.ImageTag(f.ctx, image)
+}
+
+func (f facts) ChangedAt(id string, revision int64) time.Time {
+	if f.past != nil {
+		if c := f.past.newest[id]; c != nil {
+			return c.At
+		}
+		return time.Time{}
+	}
+	if revision > f.Hub.Head().Revision { // committed, and about to be published
+		return f.opts.Now()
+	}
+	changes, _, err := f.Hub.After(f.ctx, revision-1, 1)
+	if err != nil || len(changes) == 0 {
+		return time.Time{}
+	}
+	return changes[0].At
+}
+
+// WhyNode explains the state of a node.
+func (r *Registry) WhyNode(ctx context.Context, n *muster.Node) *muster.Why {
+	return r.explainer(ctx, false).Node(n)
+}
+
+// WhyInstance explains the state of an instance.
+func (r *Registry) WhyInstance(ctx context.Context, i *muster.Instance) *muster.Why {
+	return r.explainer(ctx, false).Instance(i)
+}
+
+// WhyService explains the state of a service.
+func (r *Registry) WhyService(ctx context.Context, s *muster.Service) *muster.Why {
+	return r.explainer(ctx, false).Service(s)
+}
+
+// WhyApp explains the state of an app.
+func (r *Registry) WhyApp(ctx context.Context, a *muster.App) *muster.Why {
+	return r.explainer(ctx, false).App(a)
+}
+
+// WhyCluster lists the problems of the cluster.
+func (r *Registry) WhyCluster(ctx context.Context) *muster.Why { return r.recentSurvey(ctx, false).Why }
+
+// Why explains the node, instance, service or app with an id or name, or returns nil when there is none. With
+// lookUpTag, it asks the registry of the object's image whether its tag has moved. CONFLICT: the name is ambiguous.
+func (r *Registry) Why(ctx context.Context, given string, lookUpTag bool) (*muster.Why, error) {
+	if err := muster.CheckID("id", given); err != nil {
+		return nil, err
+	}
+	e := r.explainer(ctx, lookUpTag)
+	id := given
+	if !naming.IsInstanceID(id) && !naming.IsServiceID(id) {
+		var err error
+		if id, err = loggedID(e.View, given); err != nil {
+			return nil, err
+		}
+	}
+	if s := e.View.Service(muster.ServiceID(id)); s != nil {
+		return e.Service(s), nil
+	}
+	if i := e.View.Instance(muster.InstanceID(id)); i != nil {
+		return e.Instance(i), nil
+	}
+	if a := e.View.App(muster.AppID(id)); a != nil {
+		return e.App(a), nil
+	}
+	if n := e.View.LiveNode(given); n != nil {
+		return e.Node(n), nil
+	}
+	if n := e.LostNode(muster.NodeID(given)); n != nil {
+		return e.Node(n), nil
+	}
+	return nil, nil
+}
+
+// CauseDepth is the number of an object's newest changes that Cause needs.
+const CauseDepth = 8
+
+// Cause returns the newest of an object's changes that changed its status or health, or else the newest. changes has
+// the newest first.
+func Cause(changes []*muster.Change) *muster.Change {
+	for k, c := range changes {
+		switch {
+		case c.Status != c.PreviousStatus,
+			c.Service != nil && c.Previous != nil && c.Previous.Health != c.Service.Health,
+			c.Node != nil && c.Previous != nil && c.Previous.Schedulable != c.Node.Schedulable,
+			c.Node != nil && k+1 < len(changes) && len(changes[k+1].Node.Conditions) != len(c.Node.Conditions):
+			return c
+		}
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	return changes[0]
+}

@@ -1,0 +1,126 @@
+import { type Client as Socket, createClient } from 'graphql-ws';
+import { ask, headersOf, Refusal, type Session, socketOf } from '../session';
+
+// Operation is a GraphQL operation with the type of its result and of its variables.
+export interface Operation<Result, Variables> {
+  text: string;
+  past: string | null; // the same below stateAt, with the further variable `at`
+  role: string;
+  types?: [Result, Variables]; // never set
+}
+
+export interface Follower<Result, Variables> {
+  variables: () => Variables; // asked for at each attempt, so that it can name where to resume
+  next: (result: Result) => void;
+  lost?: () => void; // the connection is gone; another attempt follows
+  end?: (error?: string) => void; // the server has ended the subscription
+}
+
+const forbidden = 4403; // the close code of a key that is no longer valid
+const pingEvery = 3000;
+const silenceLimit = 8000; // after this, the connection counts as lost
+const longestPause = 2000; // between attempts
+
+// Client speaks to the API for one session.
+export class Client {
+  heardAt = Date.now();
+  private readonly socket: Socket;
+  private readonly watchdog: number;
+  private open = false;
+  private closed = false;
+
+  constructor(
+    readonly session: Session,
+    private readonly ended: (reason: string) => void,
+  ) {
+    this.socket = createClient({
+      url: () => socketOf('graphql', session.key),
+      connectionParams: headersOf(session.key),
+      retryAttempts: 0, // it would repeat old variables
+      keepAlive: pingEvery,
+      connectionAckWaitTimeout: silenceLimit,
+      lazyCloseTimeout: 1000,
+      on: {
+        message: () => {
+          this.open = true;
+          this.heardAt = Date.now();
+        },
+        closed: (event) => {
+          this.open = false;
+          if (event instanceof CloseEvent && event.code === forbidden) ended(event.reason || 'The session has ended.');
+        },
+      },
+    });
+    // A connection looks open after a laptop has slept, or when the server is frozen. Hidden tabs ping too rarely.
+    this.watchdog = setInterval(() => {
+      if (this.open && !document.hidden && Date.now() - this.heardAt > silenceLimit) this.socket.terminate();
+    }, 500);
+  }
+
+  close(): void {
+    this.closed = true;
+    clearInterval(this.watchdog);
+    Promise.resolve(this.socket.dispose()).catch(() => undefined);
+  }
+
+  async send<Result>(text: string, variables?: unknown): Promise<Result> {
+    try {
+      return await ask<Result>(this.session.key, text, variables);
+    } catch (cause) {
+      if (cause instanceof Refusal && cause.status === 401) this.ended(cause.message);
+      throw cause;
+    }
+  }
+
+  // run sends an operation. With `at`, a query that can is answered for that time.
+  async run<Result, Variables>(op: Operation<Result, Variables>, variables: Variables, at?: string): Promise<Result> {
+    if (!at || !op.past) return this.send(op.text, variables);
+    return (await this.send<{ stateAt: Result }>(op.past, { ...variables, at })).stateAt;
+  }
+
+  // follow subscribes, and again after each lost connection, until the returned function is called.
+  follow<Result, Variables>(op: Operation<Result, Variables>, follower: Follower<Result, Variables>): () => void {
+    let pause = 0;
+    let timer = 0;
+    let stopped = false;
+    let stop = (): void => undefined;
+    const retry = (): void => {
+      if (stopped || this.closed) return;
+      follower.lost?.();
+      pause = Math.min(pause * 2 + 100, longestPause);
+      timer = setTimeout(attempt, pause);
+    };
+    const attempt = (): void => {
+      stop = this.socket.subscribe<Result>(
+        { query: op.text, variables: follower.variables() as Record<string, unknown> },
+        {
+          next: ({ data, errors }) => {
+            pause = 0;
+            if (stopped) return;
+            if (errors?.[0]) follower.end?.(errors[0].message);
+            else if (data) follower.next(data);
+          },
+          error: (cause) => {
+            const refusal = Array.isArray(cause) ? (cause[0] as Refused) : null;
+            if (refusal && refusal.extensions?.code !== 'UNAVAILABLE') follower.end?.(refusal.message);
+            else retry();
+          },
+          complete: () => {
+            if (!stopped) follower.end?.();
+          },
+        },
+      );
+    };
+    attempt();
+    return () => {
+      stopped = true;
+      clearTimeout(timer);
+      stop();
+    };
+  }
+}
+
+interface Refused {
+  message: string;
+  extensions?: { code?: string };
+}

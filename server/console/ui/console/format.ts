@@ -1,0 +1,63 @@
+// span formats a length of time in its largest useful unit.
+export function span(milliseconds: number): string {
+  const seconds = Math.max(0, Math.floor(milliseconds / 1000));
+  if (seconds < 120) return `${seconds} s`;
+  if (seconds < 7200) return `${Math.floor(seconds / 60)} min`;
+  if (seconds < 172800) return `${Math.floor(seconds / 3600)} h`;
+  return `${Math.floor(seconds / 86400)} days`;
+}
+
+// rounded shortens a duration of the API, such as 41.273s, to whole seconds.
+export const rounded = (duration: string): string =>
+  /^[\d.]+[mµn]s$/.test(duration) ? 'under 1 s' : duration.replace(/\.\d+s$/, 's');
+
+const timeOfDay = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' });
+const dateAndTime = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+
+// moment formats a time in the reader's zone, with its date unless that is today.
+export function moment(at: string | number): string {
+  const date = new Date(at);
+  return (date.toDateString() === new Date().toDateString() ? timeOfDay : dateAndTime).format(date);
+}
+
+export function bytes(n: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = Math.min(Math.floor(Math.log2(Math.max(n, 1)) / 10), units.length - 1);
+  return `${Number((n / 1024 ** power).toFixed(1))} ${units[power]}`;
+}
+
+export const mebibytes = (n: number): string => (n === 0 ? '0' : bytes(n * 2 ** 20));
+
+export const cores = (percent: number): string => String(Number((percent / 100).toFixed(2)));
+
+export const counted = (n: number, thing: string): string => `${n.toLocaleString()} ${thing}${n === 1 ? '' : 's'}`;
+
+// word turns a constant of the API into a word: ROLLED_BACK becomes "Rolled back".
+export const word = (constant: string): string =>
+  constant.charAt(0) + constant.slice(1).toLowerCase().replaceAll('_', ' ');
+
+export const sentence = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
+// some lists a few names, and counts the others.
+export const some = (names: string[]): string =>
+  names.slice(0, 8).join(', ') + (names.length > 8 ? ` and ${names.length - 8} more` : '');
+
+// quoted writes one word for a shell.
+export const quoted = (text: string): string =>
+  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+
+export const commandLine = (words: string[]): string => words.map(quoted).join(' ');
+
+// splitWords splits a command line as a shell does, by blanks, quotes and backslashes. It expands nothing.
+export function splitWords(line: string): string[] {
+  const part = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)|(\s+)|(.)/gs;
+  const words: string[] = [];
+  let open = false;
+  for (const [, single, double, escaped, bare, blank, stray] of line.matchAll(part)) {
+    if (stray) throw new Error(`The command has a ${stray} without an end.`);
+    const text = single ?? double?.replace(/\\(["\\$`])/g, '$1') ?? escaped ?? bare ?? '';
+    if (!blank) words.push((open ? words.pop()! : '') + text);
+    open = !blank;
+  }
+  return words;
+}

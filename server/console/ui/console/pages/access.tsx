@@ -1,0 +1,218 @@
+import type { ReactNode } from 'react';
+import { useConsole, useMay } from '../context';
+import * as api from '../operations';
+import { Action, Opens, WhoCan } from '../parts/action';
+import { Code } from '../parts/copy';
+import { Ask, Field, numberOf, textOf } from '../parts/dialog';
+import { Page, Sections, Trouble } from '../parts/page';
+import { State } from '../parts/state';
+import { type Column, Table } from '../parts/table';
+import { Ago } from '../parts/time';
+import { type Concerns, usePages, useQuery } from '../query';
+import { AddMachine } from './machines';
+
+type Key = NonNullable<api.KeysQuery['accessKeys']>['edges'][number]['node'];
+
+const concerns: Concerns = (update) => update.accessChanged;
+
+export function AccessPage(): ReactNode {
+  const { at } = useConsole();
+  const may = useMay('ADMIN');
+  return (
+    <Page
+      title="Access"
+      source={{ op: api.Keys, command: 'muster key list' }}
+      actions={<Opens label="Create a key" role="ADMIN" look="primary" dialog={() => <CreateDialog />} />}
+    >
+      <WhoCan role="ADMIN" what="see and change keys, tokens and sessions" />
+      {may && at && (
+        <p className="empty">
+          Keys, tokens and sessions are not part of the past. The audit in Changes has what happened to them.
+        </p>
+      )}
+      {may && !at && <Lists />}
+    </Page>
+  );
+}
+
+function Lists(): ReactNode {
+  const pages = usePages(api.Keys, {}, { pick: (r) => r.accessKeys, concerns, pages: 20 });
+  const keys = pages.data?.map(({ node }) => node);
+  if (!keys) return <Trouble of={pages} />;
+  const table = (label: string, columns: Column<Key>[], keep: (key: Key) => boolean): ReactNode => (
+    <Table
+      label={label}
+      columns={columns}
+      rows={keys.filter(keep)}
+      id={(k) => k.id}
+      more={pages.more}
+      empty={`There are no ${label}.`}
+    />
+  );
+  return (
+    <Sections
+      label="Kind"
+      parts={{
+        Keys: table('keys', keyColumns, (k) => !k.parent && k.role !== 'NODE'),
+        Sessions: table('sessions', sessionColumns, (k) => k.parent !== '' && k.status === 'ACTIVE'),
+        Tokens: <Tokens />,
+        Machines: table('keys of machines', keyColumns, (k) => k.role === 'NODE'),
+      }}
+    />
+  );
+}
+
+const role: Column<Key> = {
+  title: 'Role',
+  cell: (k) => k.role + (k.scope.nodes.length > 0 ? ` for ${k.scope.nodes.join(', ')}` : ''),
+};
+const used: Column<Key> = { title: 'Last used', cell: (k) => <Ago at={k.lastUsedAt} /> };
+const expires: Column<Key> = { title: 'Expires', cell: (k) => <Ago at={k.expiresAt} /> };
+
+const keyColumns: Column<Key>[] = [
+  { title: 'Name', cell: (k) => <bdi className="name">{k.name}</bdi> },
+  { title: 'Id', wide: true, cell: (k) => k.id },
+  role,
+  { title: 'State', cell: (k) => <State of={{ state: k.status, severity: k.status === 'ACTIVE' ? 'OK' : 'IDLE' }} /> },
+  used,
+  expires,
+  {
+    title: 'Actions',
+    cell: (k) =>
+      k.status === 'ACTIVE' && (
+        <div className="row">
+          {k.role !== 'NODE' && (
+            <Opens label="Rotate" about={k.name} role="ADMIN" look="small" dialog={() => <RotateDialog of={k} />} />
+          )}
+          <Action
+            label="Revoke"
+            about={k.name}
+            look="small"
+            op={api.RevokeAccessKey}
+            variables={{ id: k.id }}
+            command={`muster key revoke ${k.id}`}
+            affects={`the ${k.role} key ${k.name} (${k.id}) stops working at once, and so do its sessions and connections. This cannot be undone`}
+          />
+        </div>
+      ),
+  },
+];
+
+const sessionColumns: Column<Key>[] = [
+  { title: 'Signed in as', cell: (k) => <bdi className="name">{k.createdBy}</bdi> },
+  role,
+  { title: 'Since', cell: (k) => <Ago at={k.createdAt} /> },
+  used,
+  expires,
+  {
+    title: 'Actions',
+    cell: (k) => (
+      <Action
+        label="End"
+        about={`session ${k.id}`}
+        look="small"
+        op={api.RevokeAccessKey}
+        variables={{ id: k.id }}
+        affects={`the browser in which ${k.createdBy} has this session is signed out. It may be this one`}
+      />
+    ),
+  },
+];
+
+function Tokens(): ReactNode {
+  const { present } = useConsole();
+  const tokens = useQuery(api.Tokens, {}, concerns);
+  return (
+    <>
+      <div className="row tools">
+        <AddMachine />
+      </div>
+      <Trouble of={tokens} />
+      {tokens.data && (
+        <Table
+          label="join tokens"
+          rows={tokens.data.joinTokens ?? []}
+          id={(t) => t.id}
+          empty="There are no join tokens."
+          columns={[
+            { title: 'Token', cell: (t) => t.id },
+            { title: 'Created by', cell: (t) => <bdi className="name">{t.createdBy}</bdi> },
+            {
+              title: 'Used',
+              cell: (t) =>
+                `${t.used.length} of ${t.uses}${t.used.length > 0 ? `: ${t.used.map((u) => u.nodeId).join(', ')}` : ''}`,
+            },
+            { title: 'Expires', cell: (t) => <Ago at={t.expiresAt} /> },
+            {
+              title: 'Actions',
+              cell: (t) =>
+                t.used.length < t.uses &&
+                Date.parse(t.expiresAt) > present.now() && (
+                  <Action
+                    label="Revoke"
+                    about={t.id}
+                    look="small"
+                    op={api.RevokeJoinToken}
+                    variables={{ id: t.id }}
+                    affects={`no further machine can join with token ${t.id}; those that have joined stay`}
+                  />
+                ),
+            },
+          ]}
+        />
+      )}
+    </>
+  );
+}
+
+const secret = (name: string, text?: string | null): ReactNode => (
+  <Ask key="secret" title={`The key ${name}`}>
+    <p>Store it now. It is shown only once.</p>
+    <Code text={text ?? ''} what="the key" />
+  </Ask>
+);
+
+function CreateDialog(): ReactNode {
+  const { client, present } = useConsole();
+  const submit = async (form: FormData): Promise<ReactNode> => {
+    const days = numberOf(form, 'days');
+    const input = {
+      name: textOf(form, 'name'),
+      role: textOf(form, 'role') as api.Role,
+      expiresAt: days ? new Date(present.now() + days * 86_400_000).toISOString() : undefined,
+    };
+    return secret(input.name, (await client.run(api.CreateAccessKey, { input })).createAccessKey?.text);
+  };
+  return (
+    <Ask title="Create a key" submit="Create" onSubmit={submit}>
+      <Field label="Name">
+        <input name="name" required autoFocus autoComplete="off" />
+      </Field>
+      <Field label="Role">
+        <select name="role">
+          <option value="VIEWER">VIEWER: reads everything but keys and the audit</option>
+          <option value="OPERATOR">OPERATOR: also deploys, launches and drains</option>
+          <option value="ADMIN">ADMIN: also manages keys and adds machines</option>
+          <option value="REGISTRAR">REGISTRAR: only registers and looks up entries</option>
+        </select>
+      </Field>
+      <Field label="Valid for days">
+        <input name="days" type="number" min={1} max={36500} placeholder="no limit" />
+      </Field>
+    </Ask>
+  );
+}
+
+function RotateDialog({ of }: { of: Key }): ReactNode {
+  const { client } = useConsole();
+  const submit = async (): Promise<ReactNode> =>
+    secret(of.name, (await client.run(api.RotateAccessKey, { id: of.id })).rotateAccessKey?.text);
+  return (
+    <Ask title={`Rotate ${of.name}?`} submit="Rotate" danger onSubmit={submit}>
+      <p>
+        The key <bdi>{of.name}</bdi> ({of.id}) gets a new secret. The old one, and the sessions that it has signed in,
+        work for another hour.
+      </p>
+    </Ask>
+  );
+}

@@ -1,0 +1,109 @@
+import { type ReactNode, useEffect, useState } from 'react';
+import { useConsole } from '../context';
+import { word } from '../format';
+import { type ChangeKind, Differences, Timeline as TimelineOp, type TimelineFilter } from '../operations';
+import { WhoCan } from '../parts/action';
+import { Page, Sections, Trouble } from '../parts/page';
+import { Table } from '../parts/table';
+import { Changed, Timeline } from '../parts/timeline';
+import { usePages } from '../query';
+import { setParam, useRoute } from '../route';
+
+const choices: Record<string, [string, TimelineFilter]> = {
+  '': ['Changes and audit', {}],
+  changes: ['Changes', { audit: false }],
+  audit: ['Audit', { changes: false }],
+  ...Object.fromEntries(
+    Object.entries<ChangeKind[]>({
+      Apps: ['APP', 'RELEASE'],
+      Machines: ['NODE'],
+      Instances: ['INSTANCE'],
+      Services: ['SERVICE'],
+      Volumes: ['VOLUME', 'VOLUME_JOB'],
+      Images: ['IMAGE'],
+      Entries: ['REGISTRATION'],
+      Conditions: ['CLUSTER'],
+    }).map(([title, kinds]) => [title.toLowerCase(), [title, { kinds }]]),
+  ),
+};
+
+export function ChangesPage(): ReactNode {
+  const { at } = useConsole();
+  const { params } = useRoute();
+  const [show, text] = [params.get('show') ?? '', params.get('text') ?? ''];
+  const [typed, setTyped] = useState(text);
+  useEffect(() => {
+    const timer = setTimeout(() => typed !== text && setParam('text', typed), 250);
+    return () => clearTimeout(timer);
+  }, [typed, text]);
+  const filter = { ...choices[show]?.[1], text: text || undefined };
+  const timeline = (
+    <>
+      <div className="row tools">
+        <select aria-label="Show" value={show} onChange={(e) => setParam('show', e.target.value)}>
+          {Object.entries(choices).map(([value, [title]]) => (
+            <option key={value} value={value}>
+              {title}
+            </option>
+          ))}
+        </select>
+        <input
+          type="search"
+          aria-label="Search"
+          placeholder="Search names, states, reasons and people"
+          value={typed}
+          onChange={(e) => setTyped(e.target.value)}
+        />
+        <WhoCan role="ADMIN" what="see the audit" />
+      </div>
+      <Timeline filter={filter} first={50} />
+    </>
+  );
+  return (
+    <Page
+      title="Changes"
+      source={{
+        op: TimelineOp,
+        variables: { filter: { ...filter, until: at }, first: 50 },
+        command: show === 'audit' ? 'muster audit' : 'muster watch',
+      }}
+    >
+      {at ? <Sections label="View" parts={{ Timeline: timeline, Differences: <Difference from={at} /> }} /> : timeline}
+    </Page>
+  );
+}
+
+// Difference lists what is different now.
+function Difference({ from }: { from: string }): ReactNode {
+  const pages = usePages(Differences, { from }, { pick: (r) => r.difference });
+  return (
+    <>
+      <p className="muted">What is different now, compared with that time.</p>
+      <Trouble of={pages} />
+      {pages.data && (
+        <Table
+          label="differences"
+          rows={pages.data}
+          id={(e) => e.cursor}
+          more={pages.more}
+          empty="Nothing is different."
+          columns={[
+            { title: 'Object', cell: ({ node }) => <Changed of={(node.after ?? node.before)!} /> },
+            { title: 'Difference', cell: ({ node }) => word(node.kind) },
+            {
+              title: 'Fields',
+              long: true,
+              cell: ({ node }) =>
+                node.fields.map((f) => (
+                  <div key={f.field} className="clamp">
+                    <span className="muted">{f.field}: </span>
+                    <bdi>{f.from || 'none'}</bdi> → <bdi>{f.to || 'none'}</bdi>
+                  </div>
+                )),
+            },
+          ]}
+        />
+      )}
+    </>
+  );
+}

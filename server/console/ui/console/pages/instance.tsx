@@ -1,0 +1,108 @@
+import type { ReactNode } from 'react';
+import { useCluster } from '../context';
+import { commandLine, cores, mebibytes, some } from '../format';
+import * as api from '../operations';
+import { Action, WhoCan } from '../parts/action';
+import { Charts } from '../parts/charts';
+import { Missing } from '../parts/gone';
+import { AppName, Lines } from '../parts/lines';
+import { Logs } from '../parts/logs';
+import { Facts, Labels, Page, Sections } from '../parts/page';
+import { Name, State } from '../parts/state';
+import { Terminal } from '../parts/terminal';
+import { Ago } from '../parts/time';
+import { Timeline } from '../parts/timeline';
+import { Why } from '../parts/why';
+import { about, useQuery } from '../query';
+import { href } from '../route';
+
+type Instance = NonNullable<api.InstancePageQuery['instance']>;
+
+export function InstancePage({ id }: { id: string }): ReactNode {
+  const line = useCluster().lines.INSTANCE.get(id);
+  const loaded = useQuery(api.InstancePage, { id }, about(id));
+  const i = loaded.data?.instance;
+  const above = <a href={href('instances')}>Instances</a>;
+  if (!i) return <Missing id={id} above={above} of={loaded} />;
+  return (
+    <Page
+      title={i.name}
+      above={above}
+      beside={<State of={i.why} />}
+      actions={
+        i.desired !== 'TERMINATED' && i.status !== 'TERMINATED' && <Actions of={i} replica={Boolean(line?.appId)} />
+      }
+      source={{ op: api.InstancePage, variables: { id }, command: `muster instance show ${i.id}` }}
+    >
+      <Why of={i.why} loaded={loaded.at} />
+      <Facts
+        of={{
+          Id: i.id,
+          Machine: line?.nodeId && <Name kind="NODE" id={line.nodeId} />,
+          App: line?.appId && <AppName id={line.appId} />,
+          Image: i.baseImage,
+          Command: commandLine(i.command),
+          Size: `${cores(i.cpuLimit)} cores, ${mebibytes(i.memLimitMb)}`,
+          Address: i.addr,
+          Volumes: i.volumes
+            .map((v) => `${v.name || v.hostPath} at ${v.path}${v.readOnly ? ', read-only' : ''}`)
+            .join('; '),
+          Variables: i.envNames.join(', '),
+          Created: <Ago at={i.createdAt} />,
+          Labels: <Labels of={i.labels} />,
+        }}
+      />
+      <Sections
+        label="Parts of the instance"
+        parts={{
+          Services: Boolean(line?.count) && (
+            <Lines kind="SERVICE" noun="service" where={(l) => l.instanceId === i.id} empty="It has no services." />
+          ),
+          Logs: <Logs key={i.status} sources={[i]} />,
+          Terminal: i.status === 'RUNNING' && <Terminal instance={i.id} />,
+          Charts: <Charts id={i.id} />,
+          Changes: <Timeline filter={{ objectId: i.id }} logId={i.id} />,
+        }}
+      />
+    </Page>
+  );
+}
+
+function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode {
+  const services = useCluster()
+    .all('SERVICE')
+    .flatMap((l) => (l.instanceId === of.id ? [l.name] : []));
+  const both = `instance ${of.name}${services.length > 0 ? `, with its services ${some(services)},` : ''}`;
+  const common = (verb: string): { about: string; variables: { id: string }; command: string } => ({
+    about: of.name,
+    variables: { id: of.id },
+    command: `muster instance ${verb} ${of.id}`,
+  });
+  return (
+    <>
+      {of.status === 'RUNNING' && !replica && (
+        <>
+          <Action
+            label="Restart"
+            op={api.RestartInstance}
+            {...common('restart')}
+            affects={`${both} is stopped and started again`}
+          />
+          <Action
+            label="Stop"
+            op={api.StopInstance}
+            {...common('stop')}
+            affects={`${both} is stopped; its disk stays`}
+          />
+        </>
+      )}
+      <Action
+        label="Terminate"
+        op={api.TerminateInstance}
+        {...common('terminate')}
+        affects={`${both} ends, and its disk is deleted; volumes stay${replica ? '. Its app starts another replica' : ''}`}
+      />
+      <WhoCan what="start, stop and terminate instances" />
+    </>
+  );
+}

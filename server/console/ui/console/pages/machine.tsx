@@ -1,0 +1,117 @@
+import type { ReactNode } from 'react';
+import { useCluster, useConsole } from '../context';
+import { quoted, some } from '../format';
+import * as api from '../operations';
+import { Action, Opens, WhoCan } from '../parts/action';
+import { Charts } from '../parts/charts';
+import { Ask } from '../parts/dialog';
+import { Missing } from '../parts/gone';
+import { CPUMeter, Lines, MemoryMeter } from '../parts/lines';
+import { Facts, Labels, Page, Sections, Trouble } from '../parts/page';
+import { State } from '../parts/state';
+import { Table } from '../parts/table';
+import { Ago } from '../parts/time';
+import { Timeline } from '../parts/timeline';
+import { Why } from '../parts/why';
+import { about, useQuery } from '../query';
+import { href } from '../route';
+
+type Node = NonNullable<api.MachinePageQuery['node']>;
+
+export function MachinePage({ id }: { id: string }): ReactNode {
+  const line = useCluster().lines.NODE.get(id);
+  const loaded = useQuery(api.MachinePage, { id }, about(id));
+  const { node, why } = loaded.data ?? {};
+  const above = <a href={href('machines')}>Machines</a>;
+  if (why?.kind !== 'NODE') return <Missing id={id} above={above} of={loaded} />;
+  return (
+    <Page
+      title={id}
+      above={above}
+      beside={<State of={why} />}
+      actions={node && <Actions node={node} />}
+      source={{ op: api.MachinePage, variables: { id }, command: `muster node show ${quoted(id)}` }}
+    >
+      <Why of={why} loaded={loaded.at} />
+      {node && line && (
+        <Facts
+          of={{
+            'CPU reserved': <CPUMeter of={line} />,
+            'Memory reserved': <MemoryMeter of={line} />,
+            Host: node.hostname,
+            Address: node.addr,
+            Version: node.version,
+            Joined: <Ago at={node.registeredAt} />,
+            Labels: <Labels of={node.labels} />,
+          }}
+        />
+      )}
+      <Sections
+        label="Parts of the machine"
+        parts={{
+          Instances: (
+            <Lines kind="INSTANCE" noun="instance" where={(l) => l.nodeId === id} empty="Nothing runs here." />
+          ),
+          Charts: node && <Charts id={id} />,
+          Changes: <Timeline filter={{ objectId: id }} logId={id} />,
+        }}
+      />
+    </Page>
+  );
+}
+
+function Actions({ node }: { node: Node }): ReactNode {
+  const here = useCluster()
+    .all('INSTANCE')
+    .flatMap((l) => (l.nodeId === node.id ? [l.name] : []));
+  const of = { about: node.id, variables: { id: node.id } };
+  return (
+    <>
+      {node.schedulable && !node.drain && <Action label="Cordon" op={api.CordonNode} {...of} />}
+      {!node.drain && <Opens label="Drain" dialog={() => <DrainDialog id={node.id} />} />}
+      <Action
+        label="Remove"
+        op={api.RemoveNode}
+        {...of}
+        command={`muster node remove ${quoted(node.id)}`}
+        affects={`the machine leaves the cluster, and needs a new token to join again. Replicas of apps move away first; other instances are lost. It runs ${some(here) || 'nothing'}`}
+      />
+      <WhoCan what="cordon, drain and remove machines" />
+    </>
+  );
+}
+
+const steps: Record<api.MoveAction, string> = {
+  MOVE: 'Moves without an outage',
+  STOP_FIRST: 'Stops here, then starts there',
+  STAY: 'Stays',
+};
+
+function DrainDialog({ id }: { id: string }): ReactNode {
+  const { client, say } = useConsole();
+  const plan = useQuery(api.PlanDrain, { id });
+  const submit = async (): Promise<undefined> => {
+    await client.run(api.DrainNode, { id });
+    say(`Drain ${id}: accepted.`);
+  };
+  return (
+    <Ask title={`Drain ${id}?`} submit={plan.data && 'Drain'} danger onSubmit={submit}>
+      <p>The machine gets no new instances until you uncordon it.</p>
+      <Trouble of={plan} />
+      {plan.data && (
+        <Table
+          label="plan"
+          rows={plan.data.planDrain ?? []}
+          id={(m) => m.instance}
+          empty="Nothing runs on it."
+          columns={[
+            { title: 'Instance', cell: (m) => <bdi className="name">{m.name}</bdi> },
+            { title: 'What happens', cell: (m) => steps[m.action] },
+            { title: 'To', cell: (m) => m.node },
+            { title: 'Reason', long: true, cell: (m) => m.reason && <bdi>{m.reason}</bdi> },
+          ]}
+        />
+      )}
+    </Ask>
+  );
+}

@@ -1,0 +1,104 @@
+import { type ReactNode, useState } from 'react';
+import { messageOf, Refusal } from '../../session';
+import type { Operation } from '../client';
+import { useConsole, useMay } from '../context';
+import { sentence } from '../format';
+import { Code } from './copy';
+import { Ask } from './dialog';
+
+interface Offer {
+  label: string;
+  role?: string; // default: OPERATOR
+  whole?: boolean; // it affects the whole cluster, so a key for some nodes is not enough
+  look?: 'primary' | 'small';
+  about?: string; // tells equal buttons apart for a screen reader
+}
+
+// Opens is a button that opens a dialog. It is missing in the past, and for a key that may not do what it offers.
+export function Opens({ dialog, ...offer }: Offer & { dialog: () => ReactNode }): ReactNode {
+  const { show } = useConsole();
+  return <OfferButton {...offer} onClick={() => show(dialog())} />;
+}
+
+function OfferButton(props: Offer & { onClick: () => void; busy?: boolean }): ReactNode {
+  const { at } = useConsole();
+  if (!useMay(props.role ?? 'OPERATOR', props.whole) || at) return null;
+  return (
+    <button className={props.look} aria-disabled={props.busy} onClick={props.busy ? undefined : props.onClick}>
+      {props.label}
+      {props.about && <span className="unseen"> {props.about}</span>}
+    </button>
+  );
+}
+
+interface ActionProps extends Offer {
+  mutation: string;
+  variables?: unknown;
+  affects?: string; // what ends or is deleted; if there is any, the user is asked first
+  command?: string; // does the same
+}
+
+// RawAction is a button that sends a mutation.
+export function RawAction({ mutation, variables, affects, command, ...offer }: ActionProps): ReactNode {
+  const { client, show, say } = useConsole();
+  const [busy, setBusy] = useState(false);
+  const title = offer.about ? `${offer.label} ${offer.about}` : offer.label;
+  const send = async (): Promise<undefined> => {
+    await client.send(mutation, variables);
+    say(`${title}: accepted.`);
+  };
+  const click = (): void => {
+    if (affects) {
+      return show(
+        <Ask title={`${title}?`} submit={offer.label} danger onSubmit={send}>
+          <p>{sentence(affects)}.</p>
+          {command && <Code text={command} />}
+        </Ask>,
+      );
+    }
+    setBusy(true);
+    void send()
+      .catch((cause: unknown) => say(messageOf(cause), true))
+      .finally(() => setBusy(false));
+  };
+  return <OfferButton {...offer} busy={busy} onClick={click} />;
+}
+
+export function Action<R, V>(
+  props: Omit<ActionProps, 'mutation' | 'variables'> & { op: Operation<R, V>; variables: V },
+): ReactNode {
+  return <RawAction {...props} role={props.op.role} mutation={props.op.text} />;
+}
+
+// WhoCan says who may do what the session may not.
+export function WhoCan({
+  role = 'OPERATOR',
+  whole,
+  what,
+}: {
+  role?: string;
+  whole?: boolean;
+  what: string;
+}): ReactNode {
+  const hasRole = useMay(role);
+  if (useMay(role, whole)) return null;
+  const who = role === 'ADMIN' ? 'An ADMIN' : 'An OPERATOR or ADMIN';
+  return (
+    <span className="muted who-can">
+      {hasRole ? 'A key for the whole cluster' : who} can {what}.
+    </span>
+  );
+}
+
+// whilePulling repeats a request for as long as the server answers that it is pulling the image.
+export async function whilePulling<T>(request: () => Promise<T>, progress: (text: string) => void): Promise<T> {
+  for (;;) {
+    try {
+      return await request();
+    } catch (cause) {
+      const pulls = cause instanceof Refusal && /^the server is pulling \S+ \(.*?\)/.exec(cause.message);
+      if (!pulls) throw cause;
+      progress(`${pulls[0]}…`);
+    }
+  }
+}

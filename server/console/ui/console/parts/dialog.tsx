@@ -1,0 +1,88 @@
+import { type ReactNode, useState } from 'react';
+import { Dialog, Heading, Modal, ModalOverlay } from 'react-aria-components';
+import { messageOf } from '../../session';
+import { useConsole } from '../context';
+import { sentence } from '../format';
+
+interface Props {
+  title: string;
+  children: ReactNode;
+  submit?: string; // the label of the button that sends the form
+  danger?: boolean;
+  // onSubmit returns what to show next: nothing closes the dialog, and false leaves it as it is.
+  onSubmit?: (form: FormData, progress: (text: string) => void) => Promise<ReactNode> | void;
+}
+
+// Ask is a modal dialog with a form. It shows why a submission has failed, and keeps the input.
+export function Ask({ title, children, submit, danger, onSubmit }: Props): ReactNode {
+  const { show } = useConsole();
+  const [error, setError] = useState('');
+  const [progress, setProgress] = useState('');
+  const send = async (form: HTMLFormElement): Promise<void> => {
+    if (progress || !onSubmit) return;
+    setError('');
+    setProgress('Working…');
+    try {
+      const next = await onSubmit(new FormData(form), (text) => {
+        if (!form.isConnected) throw new Error('the dialog was closed');
+        setProgress(text);
+      });
+      if (next !== false && form.isConnected) show(next ?? null);
+    } catch (cause) {
+      setError(messageOf(cause));
+    }
+    setProgress('');
+  };
+  return (
+    <ModalOverlay className="overlay" isOpen onOpenChange={() => show(null)}>
+      <Modal className="modal">
+        <Dialog role={danger ? 'alertdialog' : 'dialog'}>
+          <form
+            onSubmit={(event) => {
+              event.preventDefault();
+              void send(event.currentTarget);
+            }}
+          >
+            <Heading slot="title" level={2}>
+              {title}
+            </Heading>
+            {children}
+            {error && (
+              <p className="error" role="alert">
+                {sentence(error)}
+              </p>
+            )}
+            <div className="row end">
+              <span className="muted" role="status">
+                {sentence(progress)}
+              </span>
+              <button type="button" onClick={() => show(null)}>
+                {submit ? 'Cancel' : 'Close'}
+              </button>
+              {submit && (
+                <button className={danger ? 'danger' : 'primary'} aria-disabled={progress !== ''}>
+                  {submit}
+                </button>
+              )}
+            </div>
+          </form>
+        </Dialog>
+      </Modal>
+    </ModalOverlay>
+  );
+}
+
+export function Field({ label, hint, children }: { label: string; hint?: string; children: ReactNode }): ReactNode {
+  return (
+    <label className="field">
+      <span>{label}</span>
+      {children}
+      {hint && <small className="muted">{hint}</small>}
+    </label>
+  );
+}
+
+export const textOf = (form: FormData, name: string): string => ((form.get(name) as string | null) ?? '').trim();
+
+export const numberOf = (form: FormData, name: string): number | undefined =>
+  textOf(form, name) ? Number(textOf(form, name)) : undefined;

@@ -1,0 +1,56 @@
+import type { ReactNode } from 'react';
+
+export interface Column<Row> {
+  title: string;
+  cell: (row: Row) => ReactNode;
+  wide?: boolean; // left out on narrow screens
+  long?: boolean; // has sentences
+}
+
+interface Props<Row> {
+  label: string;
+  columns: Column<Row>[];
+  rows: Row[];
+  id: (row: Row) => string;
+  empty: ReactNode;
+  more?: () => void;
+}
+
+const classOf = <Row,>(c: Column<Row>): string => [c.wide && 'wide', c.long && 'long'].filter(Boolean).join(' ');
+
+export function Table<Row>({ label, columns, rows, id, empty, more }: Props<Row>): ReactNode {
+  if (rows.length === 0) return <p className="empty">{empty}</p>;
+  return (
+    <>
+      <table aria-label={label}>
+        <thead>
+          <tr>
+            {columns.map((c) => (
+              <th key={c.title} scope="col" className={classOf(c)}>
+                {c.title}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row) => (
+            <tr key={id(row)} data-id={id(row)}>
+              {columns.map((c) => (
+                <td key={c.title} className={classOf(c)} data-title={c.title}>
+                  {c.cell(row)}
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {more && (
+        <p>
+          <button onClick={more}>
+            Show more<span className="unseen"> {label}</span>
+          </button>
+        </p>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,88 @@
+import type { ReactNode } from 'react';
+import { useConsole } from '../context';
+import { word } from '../format';
+import { type EntryFragment, Timeline as TimelineOp, type TimelineFilter, type TimelineQuery } from '../operations';
+import { about, usePages } from '../query';
+import { Trouble } from './page';
+import { Name } from './state';
+import { type Column, Table } from './table';
+import { Time } from './time';
+
+type Edge = NonNullable<TimelineQuery['timeline']>['edges'][number];
+
+const nouns: Record<string, string> = { NODE: 'machine', CLUSTER: 'condition', REGISTRATION: 'entry' };
+
+// Changed names the object of a change.
+export function Changed({ of }: { of: EntryFragment }): ReactNode {
+  return (
+    <>
+      <span className="muted">{nouns[of.kind] ?? word(of.kind).toLowerCase()} </span>
+      <Name kind={of.kind} id={of.kind === 'NODE' ? of.objectName : of.objectId} name={of.objectName} />
+    </>
+  );
+}
+
+function transition({ deleted, status, previousStatus }: EntryFragment): string {
+  if (deleted) return 'Deleted';
+  if (status === previousStatus) return status ? word(status) : 'Changed';
+  return previousStatus ? `${word(previousStatus)} → ${word(status).toLowerCase()}` : word(status);
+}
+
+function outcome({ action, outcome, count }: NonNullable<Edge['node']['audit']>): string {
+  return action + (outcome === 'DONE' ? '' : `: refused as ${outcome}`) + (count > 1 ? `, ${count} times` : '');
+}
+
+const columns: Column<Edge>[] = [
+  { title: 'Time', cell: ({ node }) => <Time at={node.at} /> },
+  {
+    title: 'Object',
+    cell: ({ node: { change, audit } }) =>
+      change ? (
+        <Changed of={change} />
+      ) : (
+        <>
+          <span className="muted">audit </span>
+          <bdi className="name">{audit?.target}</bdi>
+        </>
+      ),
+  },
+  { title: 'What', cell: ({ node: { change, audit } }) => (change ? transition(change) : audit && outcome(audit)) },
+  { title: 'By', cell: ({ node }) => <bdi className="name">{node.change?.actor ?? node.audit?.name}</bdi> },
+  {
+    title: 'Reason',
+    long: true,
+    cell: ({ node }) => {
+      const reason = node.change?.reason ?? node.audit?.reason;
+      return reason && <bdi className="clamp">{reason}</bdi>;
+    },
+  },
+];
+
+interface Props {
+  filter: TimelineFilter;
+  first?: number;
+  empty?: string;
+  logId?: string; // the id in the change log of the object that the filter names
+}
+
+// Timeline lists changes and audit entries up to the time that the pages show, newest first.
+export function Timeline({ filter, first = 30, empty = 'The log has no such changes.', logId }: Props): ReactNode {
+  const { at } = useConsole();
+  const entries = usePages(
+    TimelineOp,
+    { filter: { ...filter, until: at }, first },
+    {
+      pick: (result) => result.timeline,
+      concerns: logId ? about(logId) : (update) => update.changes.length > 0 || update.accessChanged,
+    },
+  );
+  const id = ({ node, cursor }: Edge): string => (node.change ? `change-${node.change.revision}` : cursor);
+  return (
+    <>
+      <Trouble of={entries} />
+      {entries.data && (
+        <Table label="changes" columns={columns} rows={entries.data} id={id} empty={empty} more={entries.more} />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,114 @@
+import { useEffect, useRef, useState } from 'react';
+import { messageOf } from '../session';
+import type { Operation } from './client';
+import type { Update } from './cluster';
+import { useConsole } from './context';
+
+export interface Loaded<T> {
+  data?: T;
+  error?: string;
+  at?: number; // when it was loaded
+}
+
+// A query is repeated at most this often, in milliseconds.
+const repeatEvery = 400;
+
+const pause = (milliseconds: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, milliseconds));
+
+export type Concerns = (update: Update) => boolean;
+
+// useLoaded calls load when key changes, after each new connection, and after each update that concerns it. It keeps
+// the last result while the key stays the same.
+function useLoaded<T>(key: string, load: () => Promise<T>, concerns?: Concerns, extent = 0): Loaded<T> {
+  const { present, at } = useConsole();
+  const [state, setState] = useState<Loaded<T> & { key?: string }>({});
+  const latest = useRef({ load, concerns });
+  useEffect(() => {
+    latest.current = { load, concerns };
+  });
+  useEffect(() => {
+    const run = { busy: false, wanted: false, ended: false };
+    const refresh = async (): Promise<void> => {
+      run.wanted = true;
+      if (run.busy) return;
+      for (run.busy = true; run.wanted && !run.ended; await pause(repeatEvery)) {
+        run.wanted = false;
+        const result = await latest.current.load().then(
+          (data) => ({ data, at: Date.now() }),
+          (cause: unknown) => ({ error: messageOf(cause) }),
+        );
+        if (!run.ended) setState((before) => ({ ...(before.key === key && before), key, error: undefined, ...result }));
+      }
+      run.busy = false;
+    };
+    void refresh();
+    const stop = present.watch((update) => {
+      if (update.reset || (!at && latest.current.concerns?.(update))) void refresh();
+    });
+    return () => {
+      run.ended = true;
+      stop();
+    };
+  }, [key, present, at, extent]);
+  return state.key === key ? state : {};
+}
+
+// useQuery runs a query for the time that the pages show.
+export function useQuery<R, V>(op: Operation<R, V>, variables: V, concerns?: Concerns): Loaded<R> {
+  const { client, at } = useConsole();
+  return useLoaded(op.text + JSON.stringify(variables), () => client.run(op, variables, at), concerns);
+}
+
+interface Connection<Edge> {
+  edges: Edge[];
+  pageInfo: { hasNextPage: boolean; endCursor?: string | null };
+}
+
+export interface Pages<Edge> extends Loaded<Edge[]> {
+  more?: () => void; // loads another page; undefined after the last
+}
+
+// usePages is useQuery for a connection. It loads `pages` pages at first.
+export function usePages<R, V extends { after?: string | null }, Edge>(
+  op: Operation<R, V>,
+  variables: V,
+  options: { pick: (result: R) => Connection<Edge> | null | undefined; concerns?: Concerns; pages?: number },
+): Pages<Edge> {
+  const { client, at } = useConsole();
+  const key = op.text + JSON.stringify(variables);
+  const [extra, setExtra] = useState({ key, pages: 0 });
+  const pages = (options.pages ?? 1) + (extra.key === key ? extra.pages : 0);
+  const load = async (): Promise<{ edges: Edge[]; more: boolean }> => {
+    const edges: Edge[] = [];
+    let after: string | null | undefined;
+    for (let page = 0; page < pages; page++) {
+      const connection = options.pick(await client.run(op, { ...variables, after }, at));
+      edges.push(...(connection?.edges ?? []));
+      if (!connection?.pageInfo.hasNextPage) return { edges, more: false };
+      after = connection.pageInfo.endCursor;
+    }
+    return { edges, more: true };
+  };
+  const { data, error } = useLoaded(key, load, options.concerns, pages);
+  const more = (): void => setExtra({ key, pages: pages - (options.pages ?? 1) + 1 });
+  return { data: data?.edges, error, more: data?.more ? more : undefined };
+}
+
+// about matches the updates that touch one of the objects, the replicas of an app among them, or what runs in an
+// instance among them.
+export const about =
+  (...ids: (string | undefined)[]): Concerns =>
+  ({ updated, removed, changes, why }) => {
+    const has = (id: string): boolean => id !== '' && ids.includes(id);
+    return (
+      updated.some((line) => has(line.id) || has(line.appId) || has(line.instanceId)) ||
+      removed.some((line) => has(line.id)) ||
+      changes.some((change) => has(change.kind === 'NODE' ? change.objectName : change.objectId)) ||
+      (why?.problems.some((problem) => has(problem.id)) ?? false)
+    );
+  };
+
+export const ofKinds =
+  (...kinds: string[]): Concerns =>
+  ({ changes }) =>
+    changes.some((change) => kinds.includes(change.kind));

@@ -1,0 +1,136 @@
+import { api, headersOf, reasonOf, type Session, socketOf } from './session';
+import { type ReactNode, useEffect, useMemo } from 'react';
+import { createRoot } from 'react-dom/client';
+import { GraphiQL } from 'graphiql';
+import { createGraphiQLFetcher, type Fetcher } from '@graphiql/toolkit';
+import { type Client, createClient } from 'graphql-ws';
+import './main.css';
+import { type Entry, Gate } from './gate';
+import look from './tabs/look.graphql';
+import launch from './tabs/launch.graphql';
+import launchVariables from './tabs/launch.json';
+import deploy from './tabs/deploy.graphql';
+import deployVariables from './tabs/deploy.json';
+import watch from './tabs/watch.graphql';
+import history from './tabs/history.graphql';
+
+// Monaco asks for a worker by label; each is a file beside the page, so the content security policy needs no exception
+// for scripts.
+const workers: Record<string, string> = { json: 'json.js', graphql: 'graphql.js' };
+Object.assign(globalThis, {
+  MonacoEnvironment: {
+    getWorker: (_id: string, label: string) =>
+      new Worker(new URL(workers[label] ?? 'editor.js', document.baseURI), { type: 'module' }),
+  },
+});
+
+const forbidden = 4403; // the close code of a key that is no longer valid
+
+const noSocket =
+  `The WebSocket to ${api.href.replace('http', 'ws')} could not be opened. If queries work, configure the proxy in ` +
+  'front of the server to forward the headers Upgrade, Connection and Host (with its port).';
+
+const lostSocket = 'The connection to the server was lost. Run the subscription again when the server is back.';
+
+// explained wraps a client so that a failed handshake has a message. Browsers report it as an event without details.
+function explained(client: Client): Client {
+  let message = noSocket;
+  client.on('opened', () => (message = lostSocket)); // the proxy, if there is one, forwards upgrades
+  return {
+    ...client,
+    subscribe: (payload, sink) =>
+      client.subscribe(payload, {
+        ...sink,
+        error: (cause) => sink.error(cause instanceof Event && !('code' in cause) ? [{ message }] : cause),
+      }),
+  };
+}
+
+// connect makes the API's client for a session; ended is told when it is over, and why.
+function connect(session: Session, ended: Entry['onEnd']): { fetcher: Fetcher; close: () => void } {
+  const headers = headersOf(session.key);
+  const wsClient = createClient({
+    url: () => socketOf('graphql', session.key),
+    lazy: true,
+    connectionParams: headers,
+    shouldRetry: (event) => event instanceof CloseEvent && event.code !== forbidden,
+    on: {
+      closed: (event) => {
+        if (event instanceof CloseEvent && event.code === forbidden) ended(session, event.reason);
+      },
+    },
+  });
+  const fetcher = createGraphiQLFetcher({
+    url: api.href,
+    headers,
+    wsClient: explained(wsClient),
+    fetch: async (url, init) => {
+      const response = await fetch(url, { ...init, credentials: 'omit', redirect: 'error' });
+      if (response.status === 401) ended(session, await reasonOf(response.clone()));
+      return response;
+    },
+  });
+  return { fetcher, close: () => void wsClient.dispose() };
+}
+
+const tabs = [
+  { query: look },
+  { query: launch, variables: JSON.stringify(launchVariables, null, 2) },
+  { query: deploy, variables: JSON.stringify(deployVariables, null, 2) },
+  { query: watch },
+  { query: history },
+];
+
+// The console shows this page in a frame, and may hand it an operation.
+const framed = parent !== window;
+const handed = frameElement instanceof Object ? (frameElement as HTMLElement).dataset : {};
+
+function Identity({ session, onSignOut }: Entry): ReactNode {
+  if (!session.key || framed) return null;
+  return (
+    <span className="muster-identity">
+      <span title={session.until ? `until ${session.until.slice(0, 19)}Z` : undefined}>
+        <b>{session.name}</b> · {session.role}
+      </span>
+      <button type="button" onClick={onSignOut}>
+        Sign out
+      </button>
+    </span>
+  );
+}
+
+// Editor is GraphiQL for a session. Its editor of headers is left out: a key that was typed there would stay in the
+// browser.
+function Editor(entry: Entry): ReactNode {
+  const { session, onEnd } = entry;
+  const connection = useMemo(() => connect(session, onEnd), [session, onEnd]);
+  useEffect(() => connection.close, [connection]);
+  return (
+    <GraphiQL
+      fetcher={connection.fetcher}
+      defaultTabs={tabs}
+      defaultQuery={look}
+      initialQuery={handed.query}
+      initialVariables={handed.variables}
+      forcedTheme={handed.theme as 'light' | 'dark' | 'system' | undefined}
+      defaultEditorToolsVisibility="variables"
+      isHeadersEditorEnabled={false}
+      showPersistHeadersSettings={false}
+      schemaDescription
+    >
+      <GraphiQL.Logo>
+        <Identity {...entry} />
+        {!framed && <span className="muster-logo">muster</span>}
+      </GraphiQL.Logo>
+    </GraphiQL>
+  );
+}
+
+const note =
+  'It is exchanged for a session of at most 12 hours, which this tab alone knows and which ends when you sign out.';
+
+createRoot(document.getElementById('console')!).render(
+  <Gate command="muster playground" note={note}>
+    {(entry) => <Editor key={entry.session.key} {...entry} />}
+  </Gate>,
+);

@@ -1,0 +1,170 @@
+// Who is signed in. The key is in sessionStorage: never in the address, in localStorage or in a log.
+const place = 'muster:key';
+
+// All scripts are one folder below the root of the server, which may have a path prefix.
+export const base = new URL('..', import.meta.url);
+export const api = new URL('graphql', base);
+
+export interface Session {
+  key: string; // empty: the server asks for none
+  name: string;
+  role: string;
+  nodes: string[]; // the scope; empty: the whole cluster
+  until: string | null;
+}
+
+// takeCode returns the code of a one-time link, or '', and takes it out of the address bar before anything else can
+// read it there.
+export function takeCode(): string {
+  const code = location.hash.slice(1);
+  if (!code.startsWith('muster_')) return '';
+  history.replaceState(null, '', location.pathname + location.search);
+  return code;
+}
+
+export const linked = takeCode();
+
+// Refusal is a request that has failed.
+export class Refusal extends Error {
+  constructor(
+    readonly status: number, // of HTTP; 0: there was no answer
+    message: string,
+    readonly code = '', // of a GraphQL error
+  ) {
+    super(message);
+  }
+}
+
+export const messageOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
+
+export const headersOf = (key: string): Record<string, string> => (key ? { authorization: `Bearer ${key}` } : {});
+
+interface Answer<T> {
+  data: T;
+  errors?: { message: string; extensions?: { code?: string } }[];
+}
+
+// reasonOf returns why the server has refused a request.
+export async function reasonOf(response: Response): Promise<string> {
+  const body = (await response.json().catch(() => null)) as Answer<unknown> | null;
+  return body?.errors?.[0]?.message ?? `The server, or a proxy in front of it, answered ${response.status}.`;
+}
+
+function send(url: URL, key: string, body: unknown, seconds = 90): Promise<Response> {
+  return fetch(url, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', ...headersOf(key) },
+    body: JSON.stringify(body),
+    cache: 'no-store',
+    credentials: 'omit',
+    redirect: 'error',
+    signal: AbortSignal.timeout(seconds * 1000),
+  });
+}
+
+async function post(url: URL, key: string, body: unknown): Promise<unknown> {
+  const response = await send(url, key, body).catch(() => {
+    throw new Refusal(0, 'The server does not answer: is it running? Try again when it is.');
+  });
+  if (!response.ok) throw new Refusal(response.status, await reasonOf(response));
+  return response.status === 204 ? null : response.json();
+}
+
+// ask sends a query or a mutation. It throws the first error of the answer.
+export async function ask<T>(key: string, query: string, variables?: unknown): Promise<T> {
+  const { data, errors } = (await post(api, key, { query, variables })) as Answer<T>;
+  if (errors?.[0]) throw new Refusal(200, errors[0].message, errors[0].extensions?.code);
+  return data;
+}
+
+// socketOf returns the address of a WebSocket below the server. It carries the proof that this page has the server's
+// origin, which a WebSocket needs behind a proxy that changes the header Host.
+export async function socketOf(path: string, key: string): Promise<string> {
+  const response = await send(api, key, { query: '{ __typename }' }, 5).catch(() => null);
+  const url = new URL(path, base);
+  url.protocol = url.protocol === 'https:' ? 'wss:' : 'ws:';
+  return `${url.href}?origin-token=${response?.headers.get('muster-origin-token') ?? ''}`;
+}
+
+interface Whoami {
+  name: string;
+  role: string;
+  parent: string;
+  createdBy: string;
+  expiresAt: string | null;
+  scope: { nodes: string[] };
+}
+
+// whoIs returns the session of a key. No key is enough for a server that asks for none.
+async function whoIs(key: string): Promise<Session> {
+  const query = '{ whoami { name role parent createdBy expiresAt scope { nodes } } }';
+  const { whoami } = await ask<{ whoami: Whoami | null }>(key, query);
+  if (whoami) {
+    const name = whoami.parent ? whoami.createdBy : whoami.name;
+    return { key, name, role: whoami.role, nodes: whoami.scope.nodes, until: whoami.expiresAt };
+  }
+  sessionStorage.removeItem(place);
+  return { key: '', name: '', role: 'ADMIN', nodes: [], until: null };
+}
+
+async function redeem(code: string): Promise<string> {
+  return ((await post(new URL('sign-in', base), '', { code })) as { key: string }).key;
+}
+
+// keep makes a key that of this tab, if it is valid.
+export async function keep(key: string): Promise<Session> {
+  const session = await whoIs(key);
+  if (session.key) sessionStorage.setItem(place, key);
+  return session;
+}
+
+export const storedKey = (): string => sessionStorage.getItem(place) ?? '';
+
+// resume returns the session that this tab has, or the one that code signs in to. It throws when there is none; the
+// message is for the panel, and empty when no sign-in was tried.
+export async function resume(code: string): Promise<Session> {
+  const before = storedKey();
+  try {
+    if (!code) return await whoIs(before);
+    const session = await keep(await redeem(code));
+    if (before) void end(before);
+    return session;
+  } catch (cause) {
+    const refusal = cause as Refusal;
+    if (before && refusal.status === 401 && !code) sessionStorage.removeItem(place);
+    if (code) return resume('').catch(() => Promise.reject(refusal));
+    if (!before && (refusal.status === 401 || refusal.status === 429)) refusal.message = '';
+    throw refusal;
+  }
+}
+
+// signIn exchanges an access key for a session that ends by itself, so that the key is stored nowhere. A key that may
+// not have a session is used as it is.
+export async function signIn(key: string): Promise<Session> {
+  let path: string;
+  try {
+    const query = 'mutation { createSignIn(input: {}) { path } }';
+    path = (await ask<{ createSignIn: { path: string } }>(key, query)).createSignIn.path;
+  } catch (refusal) {
+    if ((refusal as Refusal).code !== 'FORBIDDEN') throw refusal;
+    return keep(key);
+  }
+  return keep(await redeem(new URL(path, base).hash.slice(1)));
+}
+
+// forget removes a key from this tab.
+export function forget(key: string): void {
+  if (storedKey() === key) sessionStorage.removeItem(place);
+}
+
+// end ends the session of a key at the server. It returns why that failed, or ''.
+export async function end(key: string): Promise<string> {
+  try {
+    await post(new URL('sign-out', base), key, {});
+    return '';
+  } catch (cause) {
+    // An access key is no session, and a session that has ended cannot be ended.
+    const { status, message } = cause as Refusal;
+    return status === 409 || status === 401 ? '' : message;
+  }
+}

@@ -1,0 +1,91 @@
+// A terminal for one command in an instance. The console shows this page in a frame, which names the command.
+import { FitAddon } from '@xterm/addon-fit';
+import { Terminal } from '@xterm/xterm';
+import { socketOf, storedKey } from '../session';
+import './main.css';
+
+// The types of messages, and their longest payload; see exec.go.
+const [stdin, stdout, stderr, resize, exit, credit] = [0, 1, 2, 3, 4, 6];
+const longest = 32 * 1024;
+const window = 256 * 1024; // bytes of output that may be on their way
+
+const terminal = new Terminal({
+  screenReaderMode: true,
+  fontSize: 14,
+  minimumContrastRatio: 4.5,
+  theme: { background: '#12151a', foreground: '#e3e6ec' },
+});
+const fit = new FitAddon();
+terminal.loadAddon(fit);
+terminal.open(document.getElementById('terminal')!);
+terminal.attachCustomKeyEventHandler((event) => !(event.key === 'Tab' && event.shiftKey));
+fit.fit();
+addEventListener('resize', () => fit.fit());
+
+const note = (text: string): void => terminal.write(`\r\n[${text.replace(/\p{Cc}/gu, ' ')}]\r\n`);
+
+async function run(instance: string, request: object): Promise<void> {
+  const key = storedKey();
+  const encoded = btoa(key).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+  const socket = new WebSocket(await socketOf(`exec/${encodeURIComponent(instance)}`, key), [
+    'muster-exec.2',
+    'muster-exec',
+    ...(key ? [`muster-key.${encoded}`] : []), // a browser cannot set the header Authorization
+  ]);
+  socket.binaryType = 'arraybuffer';
+  const encoder = new TextEncoder();
+  const send = (type: number, payload: Uint8Array): void => {
+    if (socket.readyState === WebSocket.OPEN) socket.send(Uint8Array.of(type, ...payload));
+  };
+  const sendJSON = (type: number, value: object): void => send(type, encoder.encode(JSON.stringify(value)));
+  const flows = (): boolean => socket.protocol === 'muster-exec.2';
+
+  let typed = new Uint8Array();
+  let allowed = 0; // bytes of input that the command accepts
+  const flush = (): void => {
+    for (let n; (n = Math.min(typed.length, flows() ? allowed : longest, longest)) > 0; allowed -= n) {
+      send(stdin, typed.subarray(0, n));
+      typed = typed.subarray(n);
+    }
+  };
+
+  let ended = false;
+  socket.onopen = () => {
+    const env = { TERM: 'xterm-256color' };
+    socket.send(JSON.stringify({ ...request, env, terminal: true, rows: terminal.rows, columns: terminal.cols }));
+    if (flows()) sendJSON(credit, { bytes: window });
+    terminal.onResize(({ rows, cols }) => sendJSON(resize, { rows, columns: cols }));
+    terminal.onData((text) => {
+      const more = encoder.encode(text);
+      const all = new Uint8Array(typed.length + more.length);
+      all.set(typed);
+      all.set(more, typed.length);
+      typed = all;
+      flush();
+    });
+    terminal.focus();
+  };
+  socket.onmessage = ({ data }: MessageEvent<string | ArrayBuffer>) => {
+    if (typeof data === 'string') {
+      ended = true;
+      return note((JSON.parse(data) as { message: string }).message);
+    }
+    const [type, payload] = [new Uint8Array(data)[0], new Uint8Array(data, 1)];
+    const json = <T>(): T => JSON.parse(new TextDecoder().decode(payload)) as T;
+    if (type === stdout || type === stderr) {
+      terminal.write(payload, () => flows() && sendJSON(credit, { bytes: payload.length }));
+    } else if (type === credit) {
+      allowed += json<{ bytes: number }>().bytes;
+      flush();
+    } else if (type === exit) {
+      const { code, failure } = json<{ code: number; failure?: string }>();
+      ended = true;
+      note(failure ?? `exited with status ${code}`);
+    }
+  };
+  socket.onclose = ({ reason }) => ended || note(reason || 'the connection to the server has ended');
+}
+
+const { instance, request } = (frameElement as HTMLElement | null)?.dataset ?? {};
+if (instance && request) void run(instance, JSON.parse(request) as object);
+else note('open a terminal on the page of an instance in the console');

@@ -150,8 +150,8 @@ type ReportInstancesInput struct {
 	Sequence        int64                 `json:"sequence"`
 	Epoch           string                `json:"epoch"`
 	AppliedRevision int64                 `json:"appliedRevision"`
-	Images          []string              `json:"images,omitempty"`
-	Volumes         []string              `json:"volumes,omitempty"` // nil: unchanged
+	Images          []string              `json:"images,omitzero"`  // nil: unchanged
+	Volumes         []string              `json:"volumes,omitzero"` // nil: unchanged
 	Instances       []InstanceReportInput `json:"instances"`
 	Features        []string              `json:"features,omitempty"` // nil: unchanged
 	// VolumeTasks has the results of the assigned tasks that have ended.

@@ -28,7 +28,14 @@ func (r *Registry) Authenticate(text, addr string) (muster.Principal, error) {
 		return muster.Principal{}, err
 	}
 	r.used.stamp(k.ID, r.opts.Now())
-	return principalOf(k, secret, addr), nil
+	p := principalOf(k, secret, addr)
+	if k.Parent == "" {
+		return p, nil
+	}
+	if parent := r.View().Key(k.Parent); parent != nil { // all sessions have the same name
+		p.Name = parent.Name + " (" + k.Name + ")"
+	}
+	return p, nil
 }
 
 // keyOf returns the active key that belongs to a text, and the number of its secret that the text contains.

@@ -39,7 +39,7 @@ func (f facts) Withheld(s *muster.Service) string {
 }
 
 func (f facts) Refusals(i *muster.Instance) []*muster.Refusal {
-	refusals, _ := f.Seen(f.ctx).PendingBecause(i, nil) // only a length can be invalid
+	refusals, _ := f.Seen(f.ctx).PendingBecause(i, new(muster.MaxPage)) // only a length can be invalid
 	return refusals
 }
 

@@ -24,9 +24,10 @@ type way struct {
 func ways() map[string]way {
 	const reads = admin + operator + viewer
 	return map[string]way{
-		"/graphql":     {open: everybody, method: "POST", path: "/graphql", body: `{"query": "{ __typename }"}`},
-		"/playground":  {public: true, method: "GET", path: "/playground"},
-		"/playground/": {public: true, method: "GET", path: "/playground/"},
+		"/graphql":            {open: everybody, method: "POST", path: "/graphql", body: `{"query": "{ __typename }"}`},
+		"/playground":         {public: true, method: "GET", path: "/playground"},
+		"/playground/":        {public: true, method: "GET", path: "/playground/"},
+		"GET /console/{file}": {public: true, method: "GET", path: "/console/console.js", wantsItsStart: true},
 		"POST /sign-in": {public: true, method: "POST", path: "/sign-in", bodyEach: func(w *town) string {
 			_, code, _ := strings.Cut(w.must(viewer, `mutation { createSignIn(input: {}) { path } }`, "createSignIn", "path"), "#")
 			return fmt.Sprintf(`{"code": %q}`, code)

@@ -54,10 +54,13 @@ func checkHeaders(t *testing.T, h http.Header) {
 		}
 	}
 	policy := h.Get("Content-Security-Policy")
-	for _, part := range []string{"default-src 'none'", "base-uri 'none'", "form-action 'none'", "frame-ancestors 'none'"} {
+	for _, part := range []string{"default-src 'none'", "base-uri 'none'", "form-action 'none'"} {
 		if !strings.Contains(policy, part) {
 			t.Errorf("the policy %q lacks %s", policy, part)
 		}
+	}
+	if !strings.HasSuffix(policy, "frame-ancestors 'none'") && !strings.HasSuffix(policy, "frame-ancestors 'self'") {
+		t.Errorf("the policy %q lets other origins show it in a frame", policy)
 	}
 	for _, name := range []string{"Access-Control-Allow-Origin", "Set-Cookie", "Server"} {
 		if got := h.Get(name); got != "" {

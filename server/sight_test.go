@@ -118,3 +118,19 @@ func TestScope_LinksLeadNowhereElse(t *testing.T) {
 		t.Error("nothing outside is found at all")
 	}
 }
+
+func TestScope_LimitsTheOverview(t *testing.T) {
+	w := newTown(t)
+	for caller, sees := range map[string]bool{viewer: true, scopedViewer: false} {
+		for _, arguments := range []string{"", `(at: "2999-01-01T00:00:00Z")`} {
+			conn, _ := w.open(w.fresh(caller))
+			query := "subscription { overview" + arguments + " { updated { id } why { problems { id } } } }"
+			_ = conn.WriteJSON(map[string]any{"type": "subscribe", "id": "1", "payload": map[string]string{"query": query}})
+			_, first, err := conn.ReadMessage()
+			if _ = conn.Close(); err != nil || !strings.Contains(string(first), `"a1"`) ||
+				w.showsOutside(string(first)) != sees || strings.Contains(string(first), `"b1"`) != sees {
+				t.Errorf("%s gets %s, %v", caller, first, err)
+			}
+		}
+	}
+}

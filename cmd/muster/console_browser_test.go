@@ -29,7 +29,8 @@ type tab struct {
 	mu         sync.Mutex
 	complaints []string // exceptions, and what the content security policy has refused
 	requests   []string
-	onFrame    func(payload string) // of a WebSocket; may be nil
+	newest     runtime.ExecutionContextID // that of the frame, if the page has one
+	onFrame    func(payload []byte)       // of a WebSocket; may be nil
 }
 
 func must(t testing.TB, err error) {
@@ -87,12 +88,14 @@ func (b *tab) record(event any) {
 		if b.onFrame != nil {
 			b.onFrame(e.Response.PayloadData)
 		}
+	case *runtime.EventExecutionContextCreated:
+		b.newest = e.Context.ID
 	case *log.EventEntryAdded:
 		if e.Entry.Source != "network" && e.Entry.Level == "error" { // tests cut the network
 			b.complaints = append(b.complaints, e.Entry.Text)
 		}
 	case *runtime.EventExceptionThrown:
-		b.complaints = append(b.complaints, e.ExceptionDetails.Error())
+		b.complaints = append(b.complaints, e.ExceptionDetails.Text+" "+e.ExceptionDetails.Exception.Description)
 	}
 }
 
@@ -144,7 +147,7 @@ func (b *tab) await(script string, args ...any) {
 func (b *tab) giveUp(why string) {
 	b.t.Helper()
 	b.shoot("failed")
-	b.t.Fatalf("%s\nthe page says:\n%.4000s", why, evaluate[string](b, "document.body.innerText"))
+	b.t.Fatalf("%s\nthe page says:\n%.3000s", why, strings.Join(strings.Fields(evaluate[string](b, "document.body.innerText")), " "))
 }
 
 // shows waits until an element has all of the texts.
@@ -174,7 +177,7 @@ func (b *tab) visit(route string) {
 }
 
 // nameOf is a function that returns the name of a control, as a screen reader does.
-const nameOf = `(e => (e.getAttribute("aria-label") ?? (e.labels?.[0]?.querySelector("span") ?? e.labels?.[0] ?? e).textContent).replace(/\s+/g, " ").trim())`
+const nameOf = `(e => (e.getAttribute("aria-label") ?? (e.ariaLabelledByElements?.[0] ?? e.labels?.[0]?.querySelector("span") ?? e.labels?.[0] ?? e).textContent).replace(/\s+/g, " ").trim())`
 
 // focus presses Tab until the control with a name has the focus. If a dialog is open, the control is in it.
 func (b *tab) focus(name string) {
@@ -255,7 +258,11 @@ func (b *tab) inspect(name string) {
 		evaluate[bool](b, string(axe)+";true")
 	}
 	if evaluate[bool](b, `frames.length > 0 && !("axe" in frames[0])`) {
-		evaluate[bool](b, `frames[0].eval(%q), true`, string(axe))
+		b.mu.Lock()
+		frame := b.newest
+		b.mu.Unlock()
+		_, err := chromedp.Call(b.ctx, runtime.Evaluate, runtime.EvaluateParams{Expression: string(axe), ContextID: frame})
+		must(b.t, err)
 	}
 	for _, view := range []struct {
 		width int64

@@ -117,7 +117,9 @@ func (c *consoleSite) useInstances(b *tab) {
 	b.inspect("instance-terminal")
 	b.do(chromedp.KeyEvent("exit 3" + kb.Enter))
 	b.await(screen + `.replace(/\s/g, " ").includes("exited with status 3")`)
-	b.do(chromedp.KeyEvent(kb.Tab, chromedp.KeyModifiers(chromedp.ModifierShift)))
+	for k := 0; k < 10 && evaluate[bool](b, `document.activeElement.role !== "tab"`); k++ {
+		b.do(chromedp.KeyEvent(kb.Tab, chromedp.KeyModifiers(chromedp.ModifierShift)))
+	}
 	b.section("Changes")
 
 	c.sh(waits, "service", "deploy", "helper", "--instance", "tool", "--wait", "--drain-for", "0s", "--check", "kind=exec command=true")
@@ -206,7 +208,7 @@ func (c *consoleSite) useAccess(b *tab) {
 	b.shows("tr", "Revoked")
 	b.section("Tokens")
 	token := evaluate[string](b, `new Promise(done => setInterval(() => { const e = document.querySelector("td button"); e && done(e.textContent) }, 20))`)
-	b.confirm(token, "no further machine can join", "Revoke")
+	b.confirm(token, "further machine can join", "Revoke")
 	b.lacks("td button")
 	b.section("Sessions")
 	b.inspect("access-sessions")
@@ -222,7 +224,7 @@ func (c *consoleSite) useChanges(b *tab) {
 	b.shows("main", "does not exist, or no longer")
 
 	b.press("Changes")
-	b.shows("tr", "removeApp", "its last replica is gone")
+	b.shows("tr", "removeApp admin (browser)", "its last replica is gone")
 	b.inspect("changes")
 	b.fill("Search", "cordonNode")
 	b.await(`document.querySelectorAll("tbody tr").length === 2`)
@@ -316,7 +318,13 @@ func TestConsole_Sessions(t *testing.T) {
 		_ = c.server.Wait()
 		b.shows(".banner.lost", "connection to the server is lost", "s old")
 		b.inspect("lost")
-		c.server = c.net.start(hostServer, c.log, c.serverArgs...)
+		c.server = c.net.command(hostServer, c.serverArgs...)
+		c.server.Stderr = c.log
+		must(t, c.server.Start())
+		c.afterClose = func() {
+			_ = c.server.Process.Kill()
+			_ = c.server.Wait()
+		}
 		c.prints("victim", "instance", "start", "victim", "--wait")
 		b.shows("tr", "victim Running")
 		b.lacks(".banner.lost")
@@ -360,8 +368,8 @@ func (c *consoleSite) asViewer(failed string) {
 }
 
 func (c *consoleSite) hostile(b *tab) {
-	const markup = `<img src=x onerror="window.hacked=1"><script>window.hacked=1</script>`
-	long := strings.Repeat("W", 63)
+	const markup = `<img src=x onerror=window.hacked=1><script>window.hacked=1</script>`
+	long := strings.Repeat("W", 60)
 	texts := []string{markup, strings.Repeat("M", 250), "שלום עולם مرحبا 123", "👩‍👩‍👧‍👦🔥🔥"}
 	args := []string{"instance", "launch", "--name", strings.ToLower(long), "--type", "NANO"}
 	for k, text := range texts {

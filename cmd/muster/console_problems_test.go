@@ -79,7 +79,7 @@ func (c *troubled) plant() {
 	service("paused-on-purpose", waits, "--wait", "--drain-for", "0s")
 	c.mustCLI("service", "stop", "paused-on-purpose", "--wait")
 	service("cache", "rm -f /tmp/wedged; "+waits, "--wait", "--user", "root",
-		"--check", `kind=exec interval=1s command="sh -c '! ls /tmp/wedged'"`)
+		"--check", `kind=exec interval=1s command="sh -c '! ls /tmp/wedged || exit 2'"`)
 	c.sh(waits, slices.Concat([]string{"deploy", "web", "--wait", "--replicas", "2", "--node", "light1"}, small)...)
 	c.sh(waits, "instance", "launch", "--name", "batch", "--node", "light3", "--type", "NANO", "--wait")
 	c.sh(waits, "service", "deploy", "far", "--node", "light4", "--type", "NANO", "--wait")
@@ -96,7 +96,7 @@ func (c *troubled) plant() {
 	service("mailer", "echo 'no route to the relay'; exit 3", "--restart", "always", "--restart-attempts", "-1")
 	c.mustCLI("deploy", "web", "--env", "V=2", "--stable-for", "5s")
 	c.mustCLI("app", "pause", "web")
-	c.mustCLI("instance", "launch", "--name", "huge", "--memory", "64G", "--queue")
+	c.mustCLI("instance", "launch", "--name", "huge", "--type", "NANO", "--node", "light1", "--memory", "2000M", "--queue")
 	c.prints("has no", "image", "pull", plantedImage)
 	_ = c.nats.Process.Kill()
 	c.prints("12 problems", "why") // the ten, and two more silent nodes
@@ -125,8 +125,8 @@ func TestConsole_TenProblems(t *testing.T) {
 		ids["mailer"]:      {"has restarted it", "Read the output", "Stop mailer"},
 		plantedImage:       {"could not be pulled", "Pull again"},
 		"BRAKE":            {"light3, light4, light5", "Release the brake"},
-		"FEED_UNREACHABLE": {"discovery feed is unreachable", "muster doctor"},
-		ids["huge"]:        {"MiB of memory are free", "Terminate huge"},
+		"FEED_UNREACHABLE": {"discovery feed is unreachable", "Start NATS on 127.0.0.1"},
+		ids["huge"]:        {"2000 are needed", "Terminate huge"},
 		ids["batch"]:       {"is stuck", "its node has to stop it first", "systemctl restart muster-agent"},
 		ids["web"]:         {"is paused", "Resume the rollout", "Roll back to release 1"},
 	} {
@@ -155,7 +155,7 @@ func TestConsole_TenProblems(t *testing.T) {
 	c.step("the past", b, func(*testing.T) {
 		b.visit("?at=" + before.UTC().Format(time.RFC3339Nano))
 		b.shows(card("BRAKE"), "light3, light4, light5")
-		b.shows(card(ids["huge"]), "MiB of memory are free")
+		b.shows(card(ids["huge"]), "2000 are needed")
 		b.lacks("main .remedies button")
 	})
 }
@@ -179,6 +179,9 @@ func (c *troubled) countGreen(b *tab) {
 	for _, list := range all {
 		for _, e := range list.Edges {
 			o := e.Node
+			if o.Status == string(muster.Terminated) {
+				continue
+			}
 			whole := slices.ContainsFunc(o.Conditions, func(c struct{ Object string }) bool { return c.Object == "" })
 			bad := o.Status != "RUNNING" && o.Status != "HEALTHY" || o.UnhealthyBecause != nil || whole || o.ID == mailer
 			sick[o.ID] = sick[o.ID] || bad
@@ -243,10 +246,11 @@ func (c *troubled) remedy(b *tab, ids map[string]string) {
 	}
 	must(c.t, os.Remove(c.filler))
 
-	if out, _ := c.beside("sh", "-c", b.text(card("FEED_UNREACHABLE")+" code")).CombinedOutput(); !strings.Contains(string(out), plantedFeed) {
-		c.t.Errorf("the command for the feed does not name its address: %s", out)
-	}
+	verify := strings.Fields(b.text(card("FEED_UNREACHABLE") + " li:last-child code"))[1:]
+	c.fails("NATS", verify...)
 	c.startFeed()
+	b.lacks(card("FEED_UNREACHABLE"))
+	c.prints("has no errors", verify...)
 
 	c.light[2].start(c.t, "muster") // these hosts have no systemd
 	c.light[3].start(c.t, "muster")

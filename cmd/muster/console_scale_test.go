@@ -42,7 +42,7 @@ func TestConsole_Scale(t *testing.T) {
 	c.populate(size)
 	b := newBrowser(t)
 	var received []int64
-	b.onFrame = func(payload string) {
+	b.onFrame = func(payload []byte) {
 		var frame struct {
 			Payload struct {
 				Data struct {
@@ -50,7 +50,7 @@ func TestConsole_Scale(t *testing.T) {
 				}
 			}
 		}
-		_ = json.Unmarshal([]byte(payload), &frame) // other frames have none of these fields
+		_ = json.Unmarshal(payload, &frame) // other frames have none of these fields
 		for _, change := range frame.Payload.Data.Overview.Changes {
 			received = append(received, change.Revision)
 		}

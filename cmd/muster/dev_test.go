@@ -23,11 +23,12 @@ func TestDev(t *testing.T) {
 
 	first := d.run(t)
 	wantLines(t, first,
+		`  console    http://127.0.0.1:9000/#muster_sign-in_`,
+		`             for a browser on another machine, first run there: ssh -L 9000:127.0.0.1:9000 `,
 		`  image      minimal, made in `,
 		`  agent      dev-test is HEALTHY: `,
 		`  instance   i-1 "hello" launched: RUNNING at 10.213.0.2, NANO 25% of a core, 128 MiB (`,
 		`  service    svc-1 "site" deployed: HEALTHY at http://127.0.0.1:30000/ (`,
-		`  look       http://127.0.0.1:9000/playground/`,
 		`  try        muster instance list`,
 		`             muster watch`,
 		`stopped: 1 instance kept, data in `+d.dir,

@@ -122,3 +122,18 @@ func unzip(t *testing.T, path string) []byte {
 	}
 	return data
 }
+
+func TestBundle_TheConsoleIsSmall(t *testing.T) {
+	const limit = 400_000
+	var size int64
+	for _, name := range []string{"console.html", "console.js", "console.css", "icon.svg"} {
+		info, err := os.Stat("assets/" + name + ".gz")
+		if err != nil {
+			t.Fatal(err)
+		}
+		size += info.Size()
+	}
+	if t.Logf("%d bytes", size); size > limit {
+		t.Errorf("the first page loads %d compressed bytes; the limit is %d", size, limit)
+	}
+}

@@ -56,7 +56,7 @@ func TestHandler_TypesAndPolicy(t *testing.T) {
 				t.Errorf("Content-Type %q, want %q", got, want)
 			}
 			csp := r.Header.Get("Content-Security-Policy")
-			for _, part := range []string{"default-src 'none'", "script-src 'self';", "worker-src 'self' blob:;", "connect-src 'self';", "frame-ancestors 'none'"} {
+			for _, part := range []string{"default-src 'none'", "script-src 'self';", "worker-src 'self' blob:;", "connect-src 'self';", "frame-ancestors 'self'"} {
 				if !strings.Contains(csp, part) {
 					t.Errorf("policy %q lacks %q", csp, part)
 				}
@@ -175,6 +175,24 @@ func TestPage_NamesOnlyItsOwnFiles(t *testing.T) {
 	for _, ref := range refs {
 		if r := get(t, "GET", "/"+ref[1], nil); r.StatusCode != http.StatusOK {
 			t.Errorf("the page refers to %q, which is answered with %d", ref[1], r.StatusCode)
+		}
+	}
+}
+
+func TestPage_IsForBrowsersAndForbidsInlineCode(t *testing.T) {
+	page := console.Page(http.NotFoundHandler())
+	for accept, html := range map[string]bool{
+		"": false, "*/*": false, "text/plain, text/html;q=0": false, "TEXT/HTML": true,
+		"text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8": true,
+	} {
+		request, answer := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
+		request.Header.Set("Accept", accept)
+		page.ServeHTTP(answer, request)
+		if got := strings.Contains(answer.Body.String(), "console/console.js"); got != html || answer.Header().Get("Vary") != "Accept" {
+			t.Errorf("Accept: %s gets %d %v", accept, answer.Code, answer.Header())
+		}
+		if policy := answer.Header().Get("Content-Security-Policy"); html && (policy == "" || strings.Contains(policy, "unsafe")) {
+			t.Errorf("the policy is %q", policy)
 		}
 	}
 }

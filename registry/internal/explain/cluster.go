@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"regexp"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/imageref"
@@ -42,10 +43,7 @@ func (e Explainer) condition(c *muster.Condition) *muster.Why {
 	case muster.Brake:
 		w.brake()
 	case muster.FeedUnreachable, muster.FeedFlawed:
-		w.advise(muster.Remedy{
-			Title: "Check the feed", Text: "repair NATS, its address or its credentials; the server reconnects by " +
-				"itself. To test them: %s", Command: "muster doctor",
-		})
+		w.feed(c.Reason)
 	case muster.BackupLate:
 		w.advise(muster.Remedy{
 			Title: "Back up by hand", Text: "make room at the target, or restore the access to it. Meanwhile: %s",
@@ -65,6 +63,25 @@ func (e Explainer) condition(c *muster.Condition) *muster.Why {
 		})
 	}
 	return w.Why
+}
+
+// dialed matches the address of a NATS server that does not answer.
+var dialed = regexp.MustCompile(`dial tcp (\S+):\d+: `)
+
+func (w answer) feed(reason string) {
+	if m := dialed.FindStringSubmatch(reason); m != nil {
+		w.advise(muster.Remedy{
+			Title: "Start NATS", Text: "start NATS on " + m[1] + "; the server reconnects by itself. With systemd: %s",
+			Command: "systemctl start nats-server", Host: m[1],
+		})
+	} else {
+		w.advise(muster.Remedy{
+			Title: "Repair NATS", Text: "correct what the reason names in NATS; the server retries by itself",
+		})
+	}
+	w.advise(muster.Remedy{
+		Title: "Test the feed", Text: "then test the feed, as an ADMIN: %s", Command: "muster doctor --verify-feed",
+	})
 }
 
 func (w answer) brake() {

@@ -140,15 +140,15 @@ func (w answer) terminate(i *muster.Instance, text string) {
 // waits explains why no node accepts the instance.
 func (w answer) waits(i *muster.Instance) {
 	refusals := w.Facts.Refusals(i)
+	w.refused(refusals)
 	for _, r := range refusals {
-		w.because("node %s cannot run it: %s", r.NodeID, r.Reason)
 		if strings.Contains(r.Reason, "lacks the image") {
 			w.advise(muster.Remedy{
 				Title: "Pull the image", Text: "import the image, or pull it: %s",
 				Command: "muster image pull REFERENCE --as " + i.BaseImage,
 			})
 		}
-		if strings.Contains(r.Reason, "cordoned") {
+		if strings.Contains(r.Reason, "cordoned") && len(w.Remedies) < named {
 			w.uncordon(r.NodeID, "allow new instances on the node: %s")
 		}
 	}
@@ -163,6 +163,29 @@ func (w answer) waits(i *muster.Instance) {
 		Command: "muster token create",
 	})
 	w.terminate(i, "or cancel it: %s")
+}
+
+// refused adds each reason once, with the nodes that give it.
+func (w answer) refused(refusals []*muster.Refusal) {
+	const mostReasons = 10
+	var reasons []string
+	nodes := map[string][]string{}
+	for _, r := range refusals {
+		if nodes[r.Reason] == nil {
+			reasons = append(reasons, r.Reason)
+		}
+		nodes[r.Reason] = append(nodes[r.Reason], string(r.NodeID))
+	}
+	for _, reason := range reasons[:min(len(reasons), mostReasons)] {
+		if len(nodes[reason]) == 1 {
+			w.because("node %s cannot run it: %s", nodes[reason][0], reason)
+		} else {
+			w.because("the nodes %s cannot run it: %s", some(nodes[reason]), reason)
+		}
+	}
+	if len(reasons) > mostReasons {
+		w.because("the other nodes cannot run it either")
+	}
 }
 
 // ended explains why the instance does not run.

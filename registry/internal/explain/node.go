@@ -86,6 +86,10 @@ func (w answer) silent(n *muster.Node) {
 		Command: "systemctl status muster-agent", Host: n.Hostname,
 	})
 	w.advise(muster.Remedy{
+		Title: "Restart its agent", Text: "run on " + n.Hostname + ", as root: %s",
+		Command: "systemctl restart muster-agent", Host: n.Hostname,
+	})
+	w.advise(muster.Remedy{
 		Title: "Check the machine", Text: "check the machine, there: %s", Command: "muster doctor", Host: n.Hostname,
 	})
 	w.advise(muster.Remedy{

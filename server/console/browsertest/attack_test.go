@@ -235,7 +235,7 @@ func (s *stand) frame(t *testing.T, ctx context.Context, j *journal, base, url s
 	do(t, ctx, chromedp.Navigate(url), chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`{
 		const frame = document.createElement("iframe"); frame.src = %q + "/playground/"; document.body.append(frame);
 	}`, base)))
-	eventually(t, "the browser refuses to show the playground", func() bool { return j.says("frame-ancestors 'none'") })
+	eventually(t, "the browser refuses to show the playground", func() bool { return j.says("frame-ancestors 'self'") })
 }
 
 // allowed makes the calls that a page of an allowed origin is let in for.

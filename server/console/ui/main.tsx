@@ -83,7 +83,7 @@ const tabs = [
 
 // The console shows this page in a frame, and may hand it an operation.
 const framed = parent !== window;
-const handed = frameElement instanceof Object ? (frameElement as HTMLElement).dataset : {};
+const handed = (frameElement as HTMLElement | null)?.dataset ?? {};
 
 function Identity({ session, onSignOut }: Entry): ReactNode {
   if (!session.key || framed) return null;

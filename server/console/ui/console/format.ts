@@ -28,7 +28,9 @@ export function bytes(n: number): string {
 
 export const mebibytes = (n: number): string => (n === 0 ? '0' : bytes(n * 2 ** 20));
 
-export const cores = (percent: number): string => String(Number((percent / 100).toFixed(2)));
+export const inCores = (percent: number): number => Number((percent / 100).toFixed(2));
+
+export const cores = (percent: number): string => counted(inCores(percent), 'core');
 
 export const counted = (n: number, thing: string): string => `${n.toLocaleString()} ${thing}${n === 1 ? '' : 's'}`;
 

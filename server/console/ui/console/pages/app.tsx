@@ -42,7 +42,7 @@ export function AppPage({ id }: { id: string }): ReactNode {
             Image: release.spec.image,
             Command: commandLine(release.spec.command),
             Port: release.spec.port,
-            'Each replica': `${cores(release.spec.cpuLimit)} cores, ${mebibytes(release.spec.memLimitMb)}`,
+            'Each replica': `${cores(release.spec.cpuLimit)}, ${mebibytes(release.spec.memLimitMb)}`,
             Volumes: release.spec.volumes.map((v) => v.name).join(', '),
             Variables: release.envNames.join(', '),
           }}

@@ -106,7 +106,7 @@ function Actions({ name, volume, record }: Row): ReactNode {
   const saved = record?.backups.length ?? 0;
   return (
     <div className="row">
-      {volume && <Action label="Back up" op={api.BackUpVolume} variables={{ name }} {...of} />}
+      {volume && !volume.removing && <Action label="Back up" op={api.BackUpVolume} variables={{ name }} {...of} />}
       {saved > 0 && <Action label="Test" op={api.VerifyVolumeBackup} variables={{ name }} {...of} />}
       {record && saved > 0 && <Opens label="Restore" {...of} dialog={() => <RestoreDialog record={record} />} />}
       {volume?.instances.length === 0 && !volume.removing && (
@@ -125,7 +125,15 @@ function Actions({ name, volume, record }: Row): ReactNode {
 }
 
 const columns: Column<Row>[] = [
-  { title: 'Volume', cell: (r) => <bdi className="name">{r.name}</bdi> },
+  {
+    title: 'Volume',
+    cell: (r) => (
+      <>
+        <bdi className="name">{r.name}</bdi>{' '}
+        {r.volume?.removing && <State of={{ state: 'DELETING', severity: 'BUSY' }} />}
+      </>
+    ),
+  },
   { title: 'Machine', cell: ({ volume }) => (volume?.node ? <Name kind="NODE" id={volume.node.id} /> : 'none') },
   {
     title: 'Used by',

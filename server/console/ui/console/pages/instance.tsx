@@ -42,7 +42,7 @@ export function InstancePage({ id }: { id: string }): ReactNode {
           App: line?.appId && <AppName id={line.appId} />,
           Image: i.baseImage,
           Command: commandLine(i.command),
-          Size: `${cores(i.cpuLimit)} cores, ${mebibytes(i.memLimitMb)}`,
+          Size: `${cores(i.cpuLimit)}, ${mebibytes(i.memLimitMb)}`,
           Address: i.addr,
           Volumes: i.volumes
             .map((v) => `${v.name || v.hostPath} at ${v.path}${v.readOnly ? ', read-only' : ''}`)

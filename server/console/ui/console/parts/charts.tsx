@@ -35,8 +35,7 @@ function Chart({ title, usage, until, seconds, value, format }: ChartProps): Rea
       times.push(at);
       values.push(value(point));
     }
-    const ink = (): string => getComputedStyle(element).color;
-    const axis = { stroke: ink, grid: { stroke: '#8883' }, ticks: { stroke: '#8883' } };
+    const axis = { stroke: '#7b8494', grid: { stroke: '#8883' }, ticks: { stroke: '#8883' } };
     const size = (): { width: number; height: number } => ({ width: element.clientWidth, height: 200 });
     const plot = new Plot(
       {
@@ -83,7 +82,7 @@ function Chart({ title, usage, until, seconds, value, format }: ChartProps): Rea
 const cpu: Pick<ChartProps, 'title' | 'value' | 'format'> = {
   title: 'CPU',
   value: (p) => p.cpuPercent,
-  format: (v) => `${cores(v)} cores`,
+  format: cores,
 };
 const memory: typeof cpu = { title: 'Memory', value: (p) => p.memoryMb, format: mebibytes };
 

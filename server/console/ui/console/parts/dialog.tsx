@@ -8,13 +8,14 @@ interface Props {
   title: string;
   children: ReactNode;
   submit?: string; // the label of the button that sends the form
+  leave?: string; // the label of the other button
   danger?: boolean;
   // onSubmit returns what to show next: nothing closes the dialog, and false leaves it as it is.
   onSubmit?: (form: FormData, progress: (text: string) => void) => Promise<ReactNode> | void;
 }
 
 // Ask is a modal dialog with a form. It shows why a submission has failed, and keeps the input.
-export function Ask({ title, children, submit, danger, onSubmit }: Props): ReactNode {
+export function Ask({ title, children, submit, leave, danger, onSubmit }: Props): ReactNode {
   const { show } = useConsole();
   const [error, setError] = useState('');
   const [progress, setProgress] = useState('');
@@ -57,7 +58,7 @@ export function Ask({ title, children, submit, danger, onSubmit }: Props): React
                 {sentence(progress)}
               </span>
               <button type="button" onClick={() => show(null)}>
-                {submit ? 'Cancel' : 'Close'}
+                {leave ?? (submit ? 'Cancel' : 'Close')}
               </button>
               {submit && (
                 <button className={danger ? 'danger' : 'primary'} aria-disabled={progress !== ''}>

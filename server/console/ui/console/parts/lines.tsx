@@ -1,7 +1,7 @@
 import { type ReactNode, useDeferredValue, useState } from 'react';
 import type { Kind, Line } from '../cluster';
 import { useCluster, useConsole } from '../context';
-import { cores, counted, mebibytes } from '../format';
+import { cores, counted, inCores, mebibytes } from '../format';
 import { Meter, Name, State } from './state';
 import { type Column, Table } from './table';
 
@@ -48,7 +48,7 @@ const restarts: Column<Line> = { title: 'Restarts', wide: true, cell: (l) => l.c
 const release: Column<Line> = { title: 'Release', cell: (l) => l.release };
 
 export const CPUMeter = ({ of }: { of: Line }): ReactNode => (
-  <Meter used={of.cpuPercent} of={of.cpuCapacity} text={`${cores(of.cpuPercent)} of ${cores(of.cpuCapacity)} cores`} />
+  <Meter used={of.cpuPercent} of={of.cpuCapacity} text={`${inCores(of.cpuPercent)} of ${cores(of.cpuCapacity)}`} />
 );
 
 export const MemoryMeter = ({ of }: { of: Line }): ReactNode => (

@@ -64,7 +64,7 @@ function SourceDialog({ op, variables, command }: Source): ReactNode {
     location.assign(href('api'));
   };
   return (
-    <Ask title="This page without the console" submit="Open in the API page" onSubmit={open}>
+    <Ask title="This page without the console" submit="Open in the API page" leave="Close" onSubmit={open}>
       <h3>As a command{at && ', which shows the present'}</h3>
       <Code text={command} />
       <h3>As a query</h3>

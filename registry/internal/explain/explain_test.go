@@ -1,0 +1,252 @@
+package explain_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+var now = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+
+// scene is a healthy service in an instance on a node, until a test changes it. It has the facts that it explains.
+type scene struct {
+	explain.Facts
+	n       muster.Node
+	i       muster.Instance
+	s       muster.Service
+	changed time.Time
+}
+
+func newScene() *scene {
+	return &scene{
+		n: muster.Node{UID: "n-1", ID: "a", Hostname: "a.example", Status: muster.Healthy, Schedulable: true},
+		i: muster.Instance{ID: "i-7", Name: "web", NodeUID: "n-1", Status: muster.Running, Desired: muster.WantRunning},
+		s: muster.Service{
+			ID: "svc-1", Name: "web", InstanceID: "i-7", Port: 80, Status: muster.ServiceRunning, Health: muster.HealthOK,
+			Desired: muster.WantRunning,
+		},
+		changed: now.Add(-time.Minute),
+	}
+}
+
+func (*scene) Health(s *muster.Service) (muster.ServiceHealth, string) {
+	return s.Health, s.HealthReason
+}
+func (*scene) NodeEvidence(*muster.Node) *muster.Evidence          { return nil }
+func (*scene) InstanceEvidence(*muster.Instance) *muster.Evidence  { return nil }
+func (*scene) ServiceEvidence(*muster.Service) *muster.Evidence    { return nil }
+func (*scene) LastSeen(*muster.Node) time.Time                     { return now.Add(-3 * time.Second) }
+func (*scene) CheckResults(s *muster.Service) []muster.CheckResult { return s.CheckResults }
+func (*scene) Withheld(*muster.Service) string                     { return "" }
+func (*scene) Conditions() []*muster.Condition                     { return nil }
+func (*scene) FailedPulls() []explain.FailedPull                   { return nil }
+func (c *scene) ChangedAt(string, int64) time.Time                 { return c.changed }
+
+func (c *scene) explainer(t *testing.T) explain.Explainer {
+	commits := state.NewCommitter(state.CommitterOptions{FreeShare: func(*muster.Node, muster.Capacity) float64 { return 1 }})
+	s := &muster.State{Nodes: []*muster.Node{&c.n}, Instances: []*muster.Instance{&c.i}, Services: []*muster.Service{&c.s}}
+	if err := commits.Load(s, now); err != nil {
+		t.Fatal(err)
+	}
+	return explain.Explainer{View: commits.Snapshot(), Facts: c, Now: now}
+}
+
+func (c *scene) failingCheck() {
+	c.s.Health, c.s.Checks = muster.HealthBad, []muster.Check{{Name: "probe", Kind: muster.ExecCheck, Command: []string{"probe", "-x"}}}
+	c.s.CheckResults = []muster.CheckResult{{Name: "probe", Status: muster.CheckCritical, At: &now}}
+}
+
+func (c *scene) conditions() {
+	c.n.Conditions = []muster.NodeCondition{
+		{Code: "DROPPED", Message: "packets are dropped", Fix: "nft x"},
+		{Code: muster.ServiceFlapping, Message: "svc-3 flaps", Object: "svc-3"},
+		{Code: "CLOSED", Message: "30080 is closed", Object: "svc-1", Notice: true},
+		{Code: "CLOSED", Message: "30081 is closed", Object: "svc-2", Notice: true},
+	}
+}
+
+func (c *scene) silent() { c.n.Status, c.n.StatusReason = muster.Unhealthy, "no heartbeat for 31s" }
+
+func text(w *muster.Why) string {
+	out := fmt.Sprintf("%s %s: %s\n", w.Severity, w.State, w.Summary)
+	for _, reason := range w.Because {
+		out += "because " + reason + "\n"
+	}
+	for _, r := range w.Remedies {
+		out += "do: " + r.Text + "\n"
+	}
+	return out
+}
+
+func TestExplain(t *testing.T) {
+	const noPort = "its node port is not available: no such address"
+	for name, c := range map[string]struct {
+		change   func(*scene)
+		of       string // the id to explain
+		says     []string
+		lacks    string
+		problems string // the ids that the cluster lists
+	}{
+		"a failing check": {
+			(*scene).failingCheck, "svc-1",
+			[]string{"CRITICAL UNHEALTHY", "muster logs svc-1\n", "muster exec svc-1 -- probe -x\n"},
+			"logs i-7", "svc-1",
+		},
+		"the instance of a failing check": {
+			(*scene).failingCheck, "i-7", []string{"WARNING DEGRADED", "muster why svc-1\n"}, "healthy", "svc-1",
+		},
+		"a check of a registered service": {
+			func(c *scene) { c.failingCheck(); c.s.Announced = true }, "svc-1",
+			[]string{"muster logs i-7\n", "muster exec svc-1 -- probe -x\n"},
+			"service restart", "svc-1",
+		},
+		"a port of root's": {
+			func(c *scene) {
+				c.s.Status, c.s.StatusReason = muster.ServiceFailed, "exited with status 1: bind: Permission denied"
+			},
+			"svc-1",
+			[]string{"muster logs svc-1\n", "only root can listen on ports below 1024"},
+			"exec", "svc-1",
+		},
+		"no program to execute": {
+			func(c *scene) {
+				c.s.Status, c.s.StatusReason = muster.ServiceFailed, "could not start: permission denied"
+			},
+			"svc-1",
+			[]string{"muster logs svc-1\n"},
+			"1024", "svc-1",
+		},
+		"no node port": {
+			func(c *scene) { c.s.Health, c.s.HealthReason = muster.HealthBad, noPort },
+			"svc-1",
+			[]string{"because " + noPort + "\n", "another --publish"},
+			"muster logs", "svc-1",
+		},
+		"no node port, and a failing check": {
+			func(c *scene) { c.failingCheck(); c.s.HealthReason = noPort },
+			"svc-1",
+			[]string{"because " + noPort + "\n", "because its check probe"},
+			"no reason", "svc-1",
+		},
+		"between two crashes": {
+			func(c *scene) { c.s.Restarts, c.changed = 4, now }, "svc-1",
+			[]string{"WARNING UNSTABLE", "restarted it 4 times", "muster service stop svc-1"},
+			"CRITICAL", "svc-1",
+		},
+		"long after its crashes": {func(c *scene) { c.s.Restarts = 4 }, "svc-1", []string{"OK HEALTHY"}, "do:", ""},
+		"a failed instance": {
+			func(c *scene) {
+				c.i.Status, c.i.StatusReason, c.i.ExitCode, c.i.Output = muster.Failed, "its init ended", new(9), "1\n2\n3\n4\n5\n6\n"
+			},
+			"i-7",
+			[]string{
+				"instance i-7 (web) is FAILED on a\n", "because its init ended\n", "exited with status 9\n",
+				"its last output:\n2\n", "muster logs i-7\n", "start it again: muster instance start i-7\n",
+			},
+			"output:\n1", "i-7",
+		},
+		"the service of a stopped instance": {
+			func(c *scene) {
+				c.i.Status, c.i.Desired, c.s.Status = muster.Stopped, muster.WantStopped, muster.ServicePending
+			},
+			"svc-1",
+			[]string{"IDLE STOPPED", "start it: muster instance start i-7\n"},
+			"logs", "",
+		},
+		"a lost instance": {
+			func(c *scene) {
+				c.n.Status, c.i.Status, c.i.StatusReason = muster.Removed, muster.Lost, "its node was removed"
+			},
+			"i-7",
+			[]string{"because its node was removed\n", "wait for its node"},
+			" on a", "i-7",
+		},
+		"an unknown instance": {
+			func(c *scene) { c.i.Status = muster.Unknown }, "i-7", []string{"manage it: muster instance adopt i-7\n"}, "start", "i-7",
+		},
+		"an instance that runs": {
+			func(*scene) {}, "i-7", []string{"OK RUNNING", "its node and services are healthy\n"}, "do:", "",
+		},
+		"an instance on a silent node": {
+			(*scene).silent, "i-7",
+			[]string{"CRITICAL UNREACHABLE", "its node a is UNHEALTHY: no heartbeat for 31s\n", "check its node: muster why a\n"},
+			"healthy", "a",
+		},
+		"a stop on a silent node": {
+			func(c *scene) { c.silent(); c.i.Status = muster.Stopping }, "i-7",
+			[]string{"WARNING STUCK", "muster node remove --force a"},
+			"journalctl", "a i-7",
+		},
+		"a stop that takes a minute": {
+			func(c *scene) { c.i.Status = muster.Stopping }, "i-7", []string{"BUSY STOPPING"}, "stuck", "",
+		},
+		"a stop that takes an hour": {
+			func(c *scene) { c.i.Status, c.changed = muster.Stopping, now.Add(-time.Hour) }, "i-7",
+			[]string{"WARNING STUCK", "journalctl -u muster-agent"},
+			"remove", "i-7",
+		},
+		"a drain that takes an hour": {
+			func(c *scene) { c.i.Status, c.i.DrainUntil, c.changed = muster.Stopping, &now, now.Add(-time.Hour) }, "i-7",
+			[]string{"BUSY STOPPING"},
+			"stuck", "",
+		},
+		"conditions, for a service": {
+			(*scene).conditions, "svc-1",
+			[]string{"node a: packets are dropped\n", "run on a.example, as root: nft x\n", "node a: 30080 is closed\n"},
+			"svc-3", "a",
+		},
+		"conditions, for the node": {
+			(*scene).conditions, "a", []string{"WARNING DEGRADED", "it accepts new instances\n", "node a: svc-3 flaps\n"}, "30080", "a",
+		},
+		"conditions, for an instance": {
+			(*scene).conditions, "i-7", []string{"its services are well\n", "node a: packets are dropped\n"}, "its node and", "a",
+		},
+		"a full disk": {
+			func(c *scene) { c.n.Conditions = []muster.NodeCondition{{Code: muster.DiskFull, Message: "no room"}} }, "a",
+			[]string{"came 3s ago, and it accepts no new instances\n", "muster node drain a"},
+			"as root", "a",
+		},
+		"a cordoned node": {
+			func(c *scene) { c.n.Schedulable = false }, "a", []string{"IDLE CORDONED", "muster node uncordon a"}, "drain", "",
+		},
+		"a pruned node": {
+			func(c *scene) { c.n.Status, c.i.Status = muster.Pruned, muster.Lost }, "a",
+			[]string{"WARNING PRUNED", "muster node forget a"},
+			"uncordon", "i-7 a",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScene()
+			c.change(s)
+			e := s.explainer(t)
+			all := map[string]*muster.Why{"a": e.Node(&s.n), "i-7": e.Instance(&s.i), "svc-1": e.Service(&s.s)}
+			said := text(all[c.of])
+			for _, want := range c.says {
+				if !strings.Contains(said, want) {
+					t.Errorf("it lacks %q", want)
+				}
+			}
+			if strings.Contains(said, c.lacks) || t.Failed() {
+				t.Errorf("it says:\n%s", said)
+			}
+			survey := e.Survey(func(*muster.Node) muster.Capacity { return muster.Capacity{} })
+			var problems []string
+			for _, p := range survey.Why.Problems {
+				problems = append(problems, p.ID)
+			}
+			if got := strings.Join(problems, " "); got != c.problems {
+				t.Errorf("the problems of the cluster are %q, want %q", got, c.problems)
+			}
+			for _, line := range survey.Summaries {
+				if line.Verdict != all[line.ID].Verdict {
+					t.Errorf("the summary of %s is %v, and its explanation %v", line.ID, line.Verdict, all[line.ID].Verdict)
+				}
+			}
+		})
+	}
+}

@@ -2,6 +2,9 @@ module github.com/muster-cloud/muster
 
 go 1.26.0
 
+// Some npm packages contain Go code.
+ignore node_modules
+
 require (
 	github.com/99designs/gqlgen v0.17.98
 	github.com/Khan/genqlient v0.8.1

@@ -98,7 +98,9 @@ func spanOf(given *time.Duration) time.Duration {
 	return *given
 }
 
-func (r *queryResolver) UsageHistory(ctx context.Context, id string, span *time.Duration) (*muster.UsageHistory, error) {
+func (r *queryResolver) UsageHistory(
+	ctx context.Context, id string, span *time.Duration,
+) (*muster.UsageHistory, error) {
 	return r.registry.UsageHistory(ctx, id, spanOf(span))
 }
 

@@ -69,7 +69,7 @@ func (p *past) seen(scope state.Scope, id string) *muster.Change {
 
 // differ compares two versions of an object. It returns nil when they are equal.
 func differ(before, after *muster.Change) *muster.Difference {
-	d := &muster.Difference{Kind: muster.DifferenceChanged, Before: before, After: after, Fields: []muster.FieldChange{}}
+	d := &muster.Difference{Kind: muster.DifferenceChanged, Before: before, After: after}
 	switch {
 	case before == nil && after == nil, before != nil && after != nil && before.Revision == after.Revision:
 		return nil

@@ -45,7 +45,8 @@ func (r *Registry) recentSurvey(ctx context.Context, patient bool) *sharedSurvey
 	defer r.surveys.mu.Unlock()
 	if s := r.surveys.newest; s != nil {
 		age := time.Since(s.at)
-		if current := s.cursor.Position == r.View().Head(); patient && (age < s.rest || current && age < surveyEvery/2) {
+		current := s.cursor.Position == r.View().Head()
+		if patient && (age < s.rest || current && age < surveyEvery/2) {
 			return s
 		}
 	}
@@ -75,7 +76,7 @@ type overviewer struct {
 	cursor muster.Cursor
 }
 
-// Overview calls yield with the summaries of all objects, and then with those that differ, until ctx ends or yield
+// Overview calls yield with the summaries of all objects, and then with the changed ones, until ctx ends or yield
 // fails. It also passes every change after a cursor, or from now on. For a past state it returns after the first list.
 func (r *Registry) Overview(ctx context.Context, after *muster.Cursor, yield func(*muster.Overview) error) error {
 	o := &overviewer{r: r, yield: yield}
@@ -155,7 +156,7 @@ func (o *overviewer) emit(e *muster.Overview) error {
 	return o.yield(e)
 }
 
-// compare returns the summaries that differ from those that were sent, and those that no longer exist.
+// compare returns the summaries that have changed since they were sent, and the ones whose objects are gone.
 func (o *overviewer) compare(s *sharedSurvey) (updated, removed []*muster.Summary) {
 	next := make(map[summaryKey]*muster.Summary, len(s.Summaries))
 	kept := 0
@@ -199,7 +200,8 @@ func (o *overviewer) changes(ctx context.Context, s *sharedSurvey, e *muster.Ove
 	}
 	o.cursor = changes[len(changes)-1].Cursor()
 	scope, v := state.ScopeOf(ctx), o.r.View()
-	e.AccessChanged = muster.PrincipalOf(ctx).Role == muster.Admin && slices.ContainsFunc(changes, (*muster.Change).Internal)
+	e.AccessChanged = muster.PrincipalOf(ctx).Role == muster.Admin &&
+		slices.ContainsFunc(changes, (*muster.Change).Internal)
 	for _, c := range changes {
 		if scope.SeesChange(v, c) {
 			e.Changes = append(e.Changes, c)

@@ -231,7 +231,7 @@ func (c *consoleSite) useChanges(b *tab) {
 	b.fill("Search", "")
 	b.focus("Move the slider to see every page as it was.")
 	b.do(chromedp.KeyEvent(kb.Home))
-	b.shows(".banner", "as it was")
+	b.shows(".banner.past", "as it was")
 	b.press("Apps")
 	b.shows("main", "There are no apps")
 

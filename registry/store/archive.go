@@ -47,7 +47,8 @@ func (s *Store) PositionAtTime(ctx context.Context, at time.Time) (p muster.Posi
 			return err
 		}
 		last, err := lastUntil(tx, max(c.Floor-1, 0), c.Revision, at)
-		if p = (muster.Position{Revision: last.Revision, Tag: last.Batch}); err != nil || p.Revision > 0 || c.Floor == 0 {
+		p = muster.Position{Revision: last.Revision, Tag: last.Batch}
+		if err != nil || p.Revision > 0 || c.Floor == 0 {
 			return err
 		}
 		// The change at the floor is deleted if it deleted its object. It was at most as late as the compaction.
@@ -79,7 +80,8 @@ func (s *Store) NewestChanges(ctx context.Context, revision int64) ([]*muster.Ch
 			return s.compacted(revision, c)
 		}
 		return tx.Where(`revision IN (
-			SELECT max(revision) FROM changes INDEXED BY changes_object WHERE revision <= ? GROUP BY object_id)`, revision).
+			SELECT max(revision) FROM changes INDEXED BY changes_object
+			WHERE revision <= ? GROUP BY object_id)`, revision).
 			Where("NOT deleted AND kind NOT IN ?", internalKinds).Find(&changes).Error
 	})
 	return s.decoded(changes, err)
@@ -143,8 +145,8 @@ func (s *Store) AuditMatching(
 		q = q.Where(named)
 	}
 	if f.Text != nil {
-		q = q.Where("instr(lower(action || ' ' || target || ' ' || outcome || ' ' || reason || ' ' || name), lower(?)) > 0",
-			*f.Text)
+		const text = "action || ' ' || target || ' ' || outcome || ' ' || reason || ' ' || name"
+		q = q.Where("instr(lower("+text+"), lower(?)) > 0", *f.Text)
 	}
 	var entries []*muster.AuditEntry
 	if err := q.Order("id DESC").Limit(limit).Find(&entries).Error; err != nil {

@@ -69,7 +69,9 @@ func (w answer) room(a *muster.App) {
 	if a.WaitingReplicas == 0 || !strings.Contains(a.StatusReason, " for room: ") {
 		return
 	}
-	w.advise(muster.Remedy{Title: "Add a machine", Text: "add a node, or free room on one", Command: "muster token create"})
+	w.advise(muster.Remedy{
+		Title: "Add a machine", Text: "add a node, or free room on one", Command: "muster token create",
+	})
 	if fit := a.Replicas - a.WaitingReplicas; fit > 0 && (a.CurrentRelease == 0 || !a.RollsOut()) {
 		w.advise(muster.Remedy{
 			Title: fmt.Sprintf("Scale to %d", fit), Text: "or run only the replicas that fit: %s",

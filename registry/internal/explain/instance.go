@@ -250,7 +250,9 @@ func (w answer) itsImage(i *muster.Instance) {
 	case image.Digest != i.ImageDigest:
 		w.because("the image %s has moved on to %s; the instance keeps %s, also when it restarts",
 			image.Name, phrase.ShortDigest(image.Digest), runs)
-		w.advise(muster.Remedy{Title: "Update", Text: "to update, remove it with --wait, and deploy or launch it again"})
+		w.advise(muster.Remedy{
+			Title: "Update", Text: "to update, remove it with --wait, and deploy or launch it again",
+		})
 	case tag != nil && tag.Problem != "":
 		w.because("it is unknown whether the tag of its image has moved; restarts do not depend on that: %s",
 			tag.Problem)
@@ -259,7 +261,8 @@ func (w answer) itsImage(i *muster.Instance) {
 
 // pull returns a remedy, without its text, that pulls an image.
 func pull(name, reference string) muster.Remedy {
-	r, input := muster.Remedy{Title: "Pull again", Command: "muster image pull " + reference}, []any{"reference", reference}
+	r := muster.Remedy{Title: "Pull again", Command: "muster image pull " + reference}
+	input := []any{"reference", reference}
 	if muster.CheckName("name", name) == nil {
 		r.Command, input = r.Command+" --as "+name, append(input, "name", name)
 	}

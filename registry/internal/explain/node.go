@@ -28,9 +28,11 @@ func (e Explainer) Node(n *muster.Node) *muster.Why {
 	default:
 		w.because("%s", n.StatusReason)
 		w.advise(muster.Remedy{
-			Title: "Forget " + string(n.ID), Text: "start its agent again to bring the node back, or delete the node: %s",
+			Title:   "Forget " + string(n.ID),
+			Text:    "start its agent again to bring the node back, or delete the node: %s",
 			Command: "muster node forget " + string(n.ID), Mutation: mutation("forgetNode", "id", n.ID),
-			Affects: fmt.Sprintf("node %s is deleted%s", n.ID, w.instancesOn(n, ", and these instances are terminated: ")),
+			Affects: fmt.Sprintf("node %s is deleted%s",
+				n.ID, w.instancesOn(n, ", and these instances are terminated: ")),
 		})
 	}
 	w.nodeConditions(n)

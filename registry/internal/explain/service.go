@@ -149,7 +149,8 @@ func (w answer) looks(s *muster.Service) {
 
 // listened reports whether the process started and was then denied something, which may be a port.
 func listened(reason string) bool {
-	return strings.Contains(strings.ToLower(reason), "permission denied") && !strings.Contains(reason, "could not start")
+	return strings.Contains(strings.ToLower(reason), "permission denied") &&
+		!strings.Contains(reason, "could not start")
 }
 
 // logs advises where to read the output. For a registered process, this is the output of its instance.

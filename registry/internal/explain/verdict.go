@@ -211,7 +211,7 @@ func (e Explainer) AppVerdict(a *muster.App) muster.Verdict {
 	return is(a.Status, muster.SeverityOK)
 }
 
-// sickReplicas returns the replicas that should run and have a problem, and counts those that serve.
+// sickReplicas returns the replicas that should run and have a problem, and the number of serving replicas.
 func (e Explainer) sickReplicas(a *muster.App) (sick []*muster.Service, works int) {
 	for s := range e.View.ReplicasOf(a.ID) {
 		if s.Gone() || s.Desired != muster.WantRunning {

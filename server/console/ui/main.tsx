@@ -85,6 +85,15 @@ const tabs = [
 const framed = parent !== window;
 const handed = (frameElement as HTMLElement | null)?.dataset ?? {};
 
+// GraphiQL gives the role of a tab to list items that contain two buttons, which screen readers then cannot reach.
+new MutationObserver(() => {
+  for (const item of document.querySelectorAll('.graphiql-tabs[role], .graphiql-tab[aria-selected]')) {
+    item.querySelector(':scope > button')?.setAttribute('aria-current', item.getAttribute('aria-selected') ?? 'false');
+    item.removeAttribute('role');
+    item.removeAttribute('aria-selected');
+  }
+}).observe(document.body, { subtree: true, childList: true, attributeFilter: ['aria-selected'] });
+
 function Identity({ session, onSignOut }: Entry): ReactNode {
   if (!session.key || framed) return null;
   return (

@@ -117,7 +117,7 @@ function Editor(entry: Entry): ReactNode {
   return (
     <GraphiQL
       fetcher={connection.fetcher}
-      defaultTabs={tabs}
+      defaultTabs={handed.query ? [{ query: handed.query, variables: handed.variables }, ...tabs] : tabs}
       defaultQuery={look}
       initialQuery={handed.query}
       initialVariables={handed.variables}

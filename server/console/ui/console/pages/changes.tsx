@@ -50,7 +50,7 @@ export function ChangesPage(): ReactNode {
         <input
           type="search"
           aria-label="Search"
-          placeholder="Search names, states, reasons and people"
+          placeholder="Search names, states and reasons"
           value={typed}
           onChange={(e) => setTyped(e.target.value)}
         />

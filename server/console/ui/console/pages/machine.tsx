@@ -1,6 +1,6 @@
 import type { ReactNode } from 'react';
 import { useCluster, useConsole } from '../context';
-import { quoted, some } from '../format';
+import { cores, mebibytes, quoted, some } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';
@@ -38,6 +38,7 @@ export function MachinePage({ id }: { id: string }): ReactNode {
           of={{
             'CPU reserved': <CPUMeter of={line} />,
             'Memory reserved': <MemoryMeter of={line} />,
+            Offers: `${cores(node.cpuCount * 100)}${line.cpuCapacity > node.cpuCount * 100 ? ', overcommitted' : ''}, ${mebibytes(node.memoryMb)}`,
             Host: node.hostname,
             Address: node.addr,
             Version: node.version,

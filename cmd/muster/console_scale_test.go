@@ -38,7 +38,7 @@ func TestConsole_Scale(t *testing.T) {
 	} else {
 		t.Parallel()
 	}
-	c := withConsole(&appSite{newHostServerFor(t, 1, "--heartbeat-interval", "10s")})
+	c := withConsole(&appSite{newHostServerFor(t, 1, "--heartbeat-interval", "10s", "--instance-network", "10.128.0.0/9")})
 	c.populate(size)
 	b := newBrowser(t)
 	var received []int64

@@ -315,3 +315,7 @@ func within(t testing.TB, d time.Duration, what string, holds func() bool) {
 		}
 	}
 }
+
+func (f *fixture) ClusterHealth() generated.ClusterHealthResolver { return nil }
+func (f *fixture) State() generated.StateResolver                 { return nil }
+func (f *fixture) Why() generated.WhyResolver                     { return nil }

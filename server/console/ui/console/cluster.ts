@@ -1,13 +1,17 @@
 import type { Client } from './client';
-import { type LineFragment, Overview, type OverviewSubscription, type ProblemsFragment } from './operations';
+import { type Kind, type Line, LineSet } from './line';
+import { Overview, type OverviewSubscription, type ProblemsFragment } from './operations';
 
-export type Line = LineFragment;
-export type Kind = 'NODE' | 'INSTANCE' | 'SERVICE' | 'APP';
 export type Update = NonNullable<OverviewSubscription['overview']>;
 
-type Lines = Record<Kind, Map<string, Line>>;
+type Lines = Record<Kind, LineSet>;
 
-const noLines = (): Lines => ({ NODE: new Map(), INSTANCE: new Map(), SERVICE: new Map(), APP: new Map() });
+const noLines = (): Lines => ({
+  NODE: new LineSet(),
+  INSTANCE: new LineSet(),
+  SERVICE: new LineSet(),
+  APP: new LineSet(),
+});
 
 // The pages are drawn at most this often, in milliseconds.
 const drawEvery = 200;
@@ -69,7 +73,7 @@ export class Cluster {
   private apply(update: Update): void {
     if (update.reset) this.arriving = noLines();
     const lines = this.arriving ?? this.lines;
-    for (const line of update.updated) lines[line.kind as Kind].set(line.id, line);
+    for (const line of update.updated) lines[line.kind as Kind].set(line);
     for (const { kind, id } of update.removed) lines[kind as Kind].delete(id);
     this.why = update.why ?? this.why;
     this.received += update.changes.length;
@@ -99,8 +103,8 @@ export class Cluster {
     return this.at ? Date.parse(this.at) : Date.now() + this.clockOffset;
   }
 
-  all(kind: Kind): Line[] {
-    return [...this.lines[kind].values()];
+  all(kind: Kind): readonly Line[] {
+    return this.lines[kind].all();
   }
 
   readonly subscribe = (listener: () => void): (() => void) => {

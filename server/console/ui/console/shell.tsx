@@ -114,7 +114,7 @@ export function Shell(entry: Entry): ReactNode {
         </header>
         <main ref={main} tabIndex={-1}>
           <Banners />
-          <Ready>{pageOf(route)}</Ready>
+          <Ready key={at}>{pageOf(route)}</Ready>
           <Toast message={message} onClose={() => setMessage(null)} />
         </main>
       </div>

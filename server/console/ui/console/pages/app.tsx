@@ -7,7 +7,7 @@ import { Charts } from '../parts/charts';
 import { DeployDialog } from '../parts/deploy';
 import { Ask, Field, numberOf } from '../parts/dialog';
 import { Missing } from '../parts/gone';
-import { Lines, ordered } from '../parts/lines';
+import { Lines } from '../parts/lines';
 import { Logs } from '../parts/logs';
 import { Facts, Page, Sections } from '../parts/page';
 import { Meter, State } from '../parts/state';
@@ -210,5 +210,5 @@ function AppLogs({ id }: { id: string }): ReactNode {
   const replicas = useCluster()
     .all('SERVICE')
     .filter((line) => line.appId === id);
-  return <Logs named sources={ordered(replicas)} />;
+  return <Logs named sources={replicas} />;
 }

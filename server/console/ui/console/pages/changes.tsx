@@ -56,7 +56,7 @@ export function ChangesPage(): ReactNode {
         />
         <WhoCan role="ADMIN" what="see the audit" />
       </div>
-      <Timeline filter={filter} first={50} />
+      <Timeline filter={filter} />
     </>
   );
   return (
@@ -64,7 +64,7 @@ export function ChangesPage(): ReactNode {
       title="Changes"
       source={{
         op: TimelineOp,
-        variables: { filter: { ...filter, until: at }, first: 50 },
+        variables: { filter: { ...filter, until: at }, first: 25 },
         command: show === 'audit' ? 'muster audit' : 'muster watch',
       }}
     >

@@ -1,32 +1,9 @@
 import { type ReactNode, useDeferredValue, useState } from 'react';
-import type { Kind, Line } from '../cluster';
+import type { Kind, Line } from '../line';
 import { useCluster, useConsole } from '../context';
 import { cores, counted, inCores, mebibytes } from '../format';
 import { Meter, Name, State } from './state';
 import { type Column, Table } from './table';
-
-const ranks = { CRITICAL: 0, WARNING: 1, BUSY: 2, OK: 3, IDLE: 4 };
-
-// The order and the searchable text of a line. A collator would take too long for thousands of lines.
-const keys = new WeakMap<Line, { order: string; text: string }>();
-
-function keysOf(line: Line): { order: string; text: string } {
-  let known = keys.get(line);
-  if (!known) {
-    const { id, name, state, nodeId, image, address } = line;
-    const order = `${name} ${id}`.toLowerCase().replace(/\d+/g, (digits) => digits.padStart(10, '0'));
-    const text = [id, name, state.replace('_', ' '), nodeId, image, address].join(' ').toLowerCase();
-    keys.set(line, (known = { order: ranks[line.severity] + order, text }));
-  }
-  return known;
-}
-
-// ordered sorts lines by name, the worst first.
-export const ordered = (lines: Line[]): Line[] =>
-  lines
-    .map((line) => ({ line, order: keysOf(line).order }))
-    .sort((a, b) => (a.order < b.order ? -1 : 1))
-    .map(({ line }) => line);
 
 export function AppName({ id }: { id: string }): ReactNode {
   const { cluster } = useConsole();
@@ -75,7 +52,7 @@ const columns: Record<Kind | 'REPLICA', Column<Line>[]> = {
   REPLICA: [name, state, release, machine, address, restarts, reason],
 };
 
-const pageSize = 50;
+const pageSize = 25;
 
 interface Props {
   kind: Kind;
@@ -92,7 +69,7 @@ export function Lines({ kind, noun, where, replicas, empty }: Props): ReactNode 
   const [asked, setPage] = useState(0);
   const words = useDeferredValue(typed).toLowerCase().split(' ').filter(Boolean);
   const all = where ? cluster.all(kind).filter(where) : cluster.all(kind);
-  const found = ordered(all.filter((line) => words.every((w) => keysOf(line).text.includes(w))));
+  const found = words.length > 0 ? all.filter((line) => words.every((w) => line.text.includes(w))) : all;
   const pages = Math.ceil(found.length / pageSize);
   const page = Math.max(Math.min(asked, pages - 1), 0);
   return (

@@ -1,4 +1,4 @@
-import type { ReactNode } from 'react';
+import { memo, type ReactNode } from 'react';
 
 export interface Column<Row> {
   title: string;
@@ -18,6 +18,21 @@ interface Props<Row> {
 
 const classOf = <Row,>(c: Column<Row>): string => [c.wide && 'wide', c.long && 'long'].filter(Boolean).join(' ');
 
+function TableRow<Row>({ id, row, columns }: { id: string; row: Row; columns: Column<Row>[] }): ReactNode {
+  return (
+    <tr data-id={id}>
+      {columns.map((c) => (
+        <td key={c.title} className={classOf(c)} data-title={c.title}>
+          {c.cell(row)}
+        </td>
+      ))}
+    </tr>
+  );
+}
+
+// SameRow is drawn again only when its row or the columns are other objects.
+const SameRow = memo(TableRow) as typeof TableRow;
+
 export function Table<Row>({ label, columns, rows, id, empty, more }: Props<Row>): ReactNode {
   if (rows.length === 0) return <p className="empty">{empty}</p>;
   return (
@@ -34,13 +49,7 @@ export function Table<Row>({ label, columns, rows, id, empty, more }: Props<Row>
         </thead>
         <tbody>
           {rows.map((row) => (
-            <tr key={id(row)} data-id={id(row)}>
-              {columns.map((c) => (
-                <td key={c.title} className={classOf(c)} data-title={c.title}>
-                  {c.cell(row)}
-                </td>
-              ))}
-            </tr>
+            <SameRow key={id(row)} id={id(row)} row={row} columns={columns} />
           ))}
         </tbody>
       </table>

@@ -66,7 +66,7 @@ interface Props {
 }
 
 // Timeline lists changes and audit entries up to the time that the pages show, newest first.
-export function Timeline({ filter, first = 30, empty = 'The log has no such changes.', logId }: Props): ReactNode {
+export function Timeline({ filter, first = 25, empty = 'The log has no such changes.', logId }: Props): ReactNode {
   const { at } = useConsole();
   const entries = usePages(
     TimelineOp,

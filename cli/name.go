@@ -66,27 +66,6 @@ func serviceOrInstance(ctx context.Context, api *client.Client, given string) (s
 		"there is no service or instance %s: see muster service list and muster instance list", quote(given))
 }
 
-// anyObject resolves the argument of a command that also takes nodes, whose ids win over names. A node that is only
-// in the change log comes last.
-func anyObject(ctx context.Context, api *client.Client, given string) (string, error) {
-	if isService(given) || naming.IsInstanceID(given) {
-		return given, nil
-	}
-	if _, err := api.Node(ctx, given); muster.CodeOf(err) != muster.NotFound {
-		return given, err
-	}
-	id, err := serviceInstanceOrApp(ctx, api, given)
-	if muster.CodeOf(err) != muster.NotFound {
-		return id, err
-	}
-	logged, err := api.Changes(ctx, client.ChangesInput{ObjectID: given, First: 1})
-	if err != nil || len(logged.Edges) > 0 {
-		return given, err
-	}
-	return "", muster.Errorf(muster.NotFound, "there is no service, instance or node %s: see muster service list, "+
-		"muster instance list and muster node list", quote(given))
-}
-
 // logID resolves the argument of a logs command for an INSTANCE, a SERVICE or both. A log is read by id, so that it
 // continues with the same object after a lost connection.
 func logID(ctx context.Context, api *client.Client, kinds, given string) (string, error) {

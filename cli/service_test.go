@@ -14,16 +14,13 @@ func TestService_SaysThatLoadBalancersDoNotGetIt(t *testing.T) {
 	)
 	data := func(service string) map[string]string {
 		return map[string]string{
-			"ListServices":      `{"services": {"edges": [{"cursor": "c", "node": ` + service + `}], "pageInfo": {}}}`,
-			"ServiceByID":       `{"service": ` + service + `}`,
-			"InstanceByID":      `{"instance": {"id": "i-7", "status": "RUNNING"}}`,
-			"ListNewestChanges": `{}`,
+			"ListServices": `{"services": {"edges": [{"cursor": "c", "node": ` + service + `}], "pageInfo": {}}}`,
+			"ServiceByID":  `{"service": ` + service + `}`,
 		}
 	}
 	for command, want := range map[string][]string{
 		"service list":       {"HEALTHY (withheld)", "not in the discovery feed: " + why},
 		"service show svc-1": {"HEALTHY (withheld)", "not registered because:  " + why},
-		"why svc-1":          {"load balancers do not get it: " + why},
 	} {
 		if _, out, said := answers(t, data(withheld), strings.Fields(command)...); !containsAll(out, want) {
 			t.Errorf("%s printed %q and said %q, want %q", command, out, said, want)

@@ -62,10 +62,15 @@ func (c *consoleSite) useApps(b *tab) {
 	b.inspect("deploy")
 	b.press("Deploy")
 	b.shows(".why", "2 of 2 replicas ready", "are healthy")
-	c.mustCLI("deploy", "shop/web", "--stable-for", "3s", "--drain-for", "0s", "--wait")
+	c.sh("echo release $V is up\n"+waits, "deploy", "shop/web", "--stable-for", "3s", "--drain-for", "0s", "--wait")
 	b.inspect("app")
 
-	b.press("Deploy")
+	b.press("Deploy", "Show the plan")
+	b.shows(".modal", "Nothing changes") // also in a command of two lines
+	b.fill("Memory in MiB", "")
+	b.press("Show the plan")
+	b.shows(".modal", "memLimitMb: 64 →")
+	b.fill("Memory in MiB", "64")
 	b.fill("Variables", "V=two")
 	b.press("Show the plan")
 	b.shows(".modal", "What changes", "env.V")
@@ -115,6 +120,9 @@ func (c *consoleSite) useInstances(b *tab) {
 	b.do(chromedp.KeyEvent("seq 100000; echo $((6 * 7)) $(stty size)" + kb.Enter)) // more than the window of flow control
 	b.await(`/42.\d\d.\d\d/.test(` + screen + `)`)
 	b.inspect("instance-terminal")
+	b.visit("instances/" + c.idOf("tool") + "?tab=charts") // the command runs on behind another tab
+	b.visit("instances/" + c.idOf("tool") + "?tab=terminal")
+	evaluate[bool](b, `frames[0].document.querySelector("textarea").focus(), true`)
 	b.do(chromedp.KeyEvent("exit 3" + kb.Enter))
 	b.await(screen + `.replace(/\s/g, " ").includes("exited with status 3")`)
 	for k := 0; k < 10 && evaluate[bool](b, `document.activeElement.role !== "tab"`); k++ {
@@ -122,9 +130,11 @@ func (c *consoleSite) useInstances(b *tab) {
 	}
 	b.section("Changes")
 
-	c.sh(waits, "service", "deploy", "helper", "--instance", "tool", "--wait", "--drain-for", "0s", "--check", "kind=exec command=true")
+	const controls = `printf '10%%\r100%%\r\n\033(B\033[m\033]8;;x\033\\link\033]8;;\007 \033[3'; sleep 1; echo 1mred; `
+	c.sh(controls+waits, "service", "deploy", "helper", "--instance", "tool", "--wait", "--drain-for", "0s", "--check", "kind=exec command=true")
 	b.section("Services")
 	b.press("helper")
+	b.await(`document.querySelector(".log")?.innerText.trim() === "100%%\nlink red"`)
 	b.section("Checks")
 	b.inspect("service")
 	b.confirm("Stop helper", "stays stopped", "Stop")
@@ -237,7 +247,7 @@ func (c *consoleSite) useChanges(b *tab) {
 
 	for route, text := range map[string]string{
 		"?": "2 apps", "apps?": "shop/web", "apps/" + app + "?": "1 of 1 replicas ready", "machines?": "light2",
-		"apps/" + app + "?tab=charts&": "CPU", "machines/light1?": "web-1", "instances?": "web-1", "data?": "Restorable",
+		"machines/light1?tab=charts&": "CPU", "machines/light1?": "web-1", "instances?": "web-1", "data?": "Restorable",
 		"instances?tab=services&": "web-1", "changes?tab=differences&": "shop/web Deleted", "access?": "not part of the past",
 	} {
 		b.visit(route + "at=" + before)

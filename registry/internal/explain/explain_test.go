@@ -16,10 +16,11 @@ var now = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 // scene is a healthy service in an instance on a node, until a test changes it. It has the facts that it explains.
 type scene struct {
 	explain.Facts
-	n       muster.Node
-	i       muster.Instance
-	s       muster.Service
-	changed time.Time
+	n        muster.Node
+	i        muster.Instance
+	s        muster.Service
+	changed  time.Time
+	withheld string
 }
 
 func newScene() *scene {
@@ -42,7 +43,7 @@ func (*scene) InstanceEvidence(*muster.Instance) *muster.Evidence  { return nil 
 func (*scene) ServiceEvidence(*muster.Service) *muster.Evidence    { return nil }
 func (*scene) LastSeen(*muster.Node) time.Time                     { return now.Add(-3 * time.Second) }
 func (*scene) CheckResults(s *muster.Service) []muster.CheckResult { return s.CheckResults }
-func (*scene) Withheld(*muster.Service) string                     { return "" }
+func (c *scene) Withheld(*muster.Service) string                   { return c.withheld }
 func (*scene) Conditions() []*muster.Condition                     { return nil }
 func (*scene) FailedPulls() []explain.FailedPull                   { return nil }
 func (c *scene) ChangedAt(string, int64) time.Time                 { return c.changed }
@@ -137,6 +138,9 @@ func TestExplain(t *testing.T) {
 			func(c *scene) { c.s.Restarts, c.changed = 4, now }, "svc-1",
 			[]string{"WARNING UNSTABLE", "restarted it 4 times", "muster service stop svc-1"},
 			"CRITICAL", "svc-1",
+		},
+		"a withheld service": {
+			func(c *scene) { c.withheld = "it flaps" }, "svc-1", []string{"load balancers do not get it: it flaps\n"}, "logs", "",
 		},
 		"long after its crashes": {func(c *scene) { c.s.Restarts = 4 }, "svc-1", []string{"OK HEALTHY"}, "do:", ""},
 		"a failed instance": {

@@ -1,5 +1,5 @@
 import { api, headersOf, reasonOf, type Session, socketOf } from './session';
-import { type ReactNode, useEffect, useMemo } from 'react';
+import { type ReactNode, useEffect, useMemo, useSyncExternalStore } from 'react';
 import { createRoot } from 'react-dom/client';
 import { GraphiQL } from 'graphiql';
 import { createGraphiQLFetcher, type Fetcher } from '@graphiql/toolkit';
@@ -85,6 +85,26 @@ const tabs = [
 const framed = parent !== window;
 const handed = (frameElement as HTMLElement | null)?.dataset ?? {};
 
+const dark = matchMedia('(prefers-color-scheme: dark)');
+const consoleRoot = frameElement?.ownerDocument.documentElement;
+
+// consoleTheme returns the colours of the console around this page. Monaco does not follow a change by itself.
+function consoleTheme(): 'light' | 'dark' | undefined {
+  const chosen = consoleRoot?.dataset.theme;
+  if (chosen === undefined || chosen === 'light' || chosen === 'dark') return chosen;
+  return dark.matches ? 'dark' : 'light';
+}
+
+function onTheme(changed: () => void): () => void {
+  const observer = new MutationObserver(changed);
+  if (consoleRoot) observer.observe(consoleRoot, { attributeFilter: ['data-theme'] });
+  dark.addEventListener('change', changed);
+  return () => {
+    observer.disconnect();
+    dark.removeEventListener('change', changed);
+  };
+}
+
 // GraphiQL gives the role of a tab to list items that contain two buttons, which screen readers then cannot reach.
 new MutationObserver(() => {
   for (const item of document.querySelectorAll('.graphiql-tabs[role], .graphiql-tab[aria-selected]')) {
@@ -114,6 +134,7 @@ function Editor(entry: Entry): ReactNode {
   const { session, onEnd } = entry;
   const connection = useMemo(() => connect(session, onEnd), [session, onEnd]);
   useEffect(() => connection.close, [connection]);
+  const theme = useSyncExternalStore(onTheme, consoleTheme);
   return (
     <GraphiQL
       fetcher={connection.fetcher}
@@ -121,7 +142,7 @@ function Editor(entry: Entry): ReactNode {
       defaultQuery={look}
       initialQuery={handed.query}
       initialVariables={handed.variables}
-      forcedTheme={handed.theme as 'light' | 'dark' | 'system' | undefined}
+      forcedTheme={theme}
       defaultEditorToolsVisibility="variables"
       isHeadersEditorEnabled={false}
       showPersistHeadersSettings={false}

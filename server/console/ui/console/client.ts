@@ -13,6 +13,7 @@ export interface Follower<Result, Variables> {
   variables: () => Variables; // asked for at each attempt, so that it can name where to resume
   next: (result: Result) => void;
   lost?: () => void; // the connection is gone; another attempt follows
+  waits?: (reason: string) => void; // a limit of the server is reached; another attempt follows
   end?: (error?: string) => void; // the server has ended the subscription
 }
 
@@ -90,6 +91,11 @@ export class Client {
       pause = Math.min(pause * 2 + 100, longestPause);
       timer = setTimeout(attempt, pause);
     };
+    const refused = ({ message, extensions }: Refused): void => {
+      if (extensions?.code === 'LIMIT' && follower.waits) follower.waits(message);
+      else if (extensions?.code !== 'UNAVAILABLE') return follower.end?.(message);
+      retry();
+    };
     const attempt = (): void => {
       stop = this.socket.subscribe<Result>(
         { query: op.text, variables: follower.variables() as Record<string, unknown> },
@@ -101,8 +107,7 @@ export class Client {
             else if (data) follower.next(data);
           },
           error: (cause) => {
-            const refusal = Array.isArray(cause) ? (cause[0] as Refused) : null;
-            if (refusal && refusal.extensions?.code !== 'UNAVAILABLE') follower.end?.(refusal.message);
+            if (Array.isArray(cause)) refused(cause[0] as Refused);
             else retry();
           },
           complete: () => {

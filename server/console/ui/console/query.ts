@@ -34,7 +34,7 @@ function useLoaded<T>(key: string, load: () => Promise<T>, concerns?: Concerns, 
       for (run.busy = true; run.wanted && !run.ended; await pause(repeatEvery)) {
         run.wanted = false;
         const result = await latest.current.load().then(
-          (data) => ({ data, at: Date.now() }),
+          (data) => ({ data, at: present.now() }),
           (cause: unknown) => ({ error: messageOf(cause) }),
         );
         if (!run.ended) setState((before) => ({ ...(before.key === key && before), key, error: undefined, ...result }));

@@ -95,6 +95,7 @@ export function Shell(entry: Entry): ReactNode {
   useEffect(() => {
     if (before.current === place) return;
     before.current = place;
+    show(null);
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [place]);

@@ -20,7 +20,16 @@ terminal.loadAddon(fit);
 terminal.open(document.getElementById('terminal')!);
 terminal.attachCustomKeyEventHandler((event) => !(event.key === 'Tab' && event.shiftKey));
 fit.fit();
-addEventListener('resize', () => fit.fit());
+addEventListener('resize', () => innerWidth > 0 && fit.fit());
+
+// With screenReaderMode, xterm ignores text that comes without a key, as from dictation or an emoji picker.
+let keyDown = false;
+addEventListener('keydown', () => (keyDown = true), true);
+addEventListener('keyup', () => (keyDown = false), true);
+terminal.textarea?.addEventListener('input', (event) => {
+  const { inputType, data } = event as InputEvent;
+  if (!keyDown && inputType === 'insertText' && data) terminal.input(data);
+});
 
 const note = (text: string): void => terminal.write(`\r\n[${text.replace(/\p{Cc}/gu, ' ')}]\r\n`);
 

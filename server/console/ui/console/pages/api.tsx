@@ -1,7 +1,6 @@
 import { type ReactNode, useEffect, useState } from 'react';
 import { handedOver, handOver } from '../handover';
 import { Page } from '../parts/page';
-import { storedTheme } from '../theme';
 
 // ApiPage shows the playground, which loads only now. It shares the session of this tab.
 export function ApiPage(): ReactNode {
@@ -15,7 +14,6 @@ export function ApiPage(): ReactNode {
         src="playground/"
         data-query={operation?.query}
         data-variables={operation?.variables}
-        data-theme={storedTheme()}
       />
     </Page>
   );

@@ -31,7 +31,9 @@ export function ChangesPage(): ReactNode {
   const { at } = useConsole();
   const { params } = useRoute();
   const [show, text] = [params.get('show') ?? '', params.get('text') ?? ''];
-  const [typed, setTyped] = useState(text);
+  const [draft, setDraft] = useState({ of: text, typed: text }); // until it is in the address
+  if (draft.of !== text) setDraft({ of: text, typed: text });
+  const typed = draft.of === text ? draft.typed : text;
   useEffect(() => {
     const timer = setTimeout(() => typed !== text && setParam('text', typed), 250);
     return () => clearTimeout(timer);
@@ -52,7 +54,7 @@ export function ChangesPage(): ReactNode {
           aria-label="Search"
           placeholder="Search names, states and reasons"
           value={typed}
-          onChange={(e) => setTyped(e.target.value)}
+          onChange={(e) => setDraft({ of: text, typed: e.target.value })}
         />
         <WhoCan role="ADMIN" what="see the audit" />
       </div>

@@ -1,5 +1,5 @@
-import { type ReactNode, useMemo } from 'react';
-import { useCluster } from '../context';
+import { type MouseEvent, type ReactNode, useLayoutEffect, useMemo, useRef } from 'react';
+import { useCluster, useConsole } from '../context';
 import { sentence } from '../format';
 import { type ChangeKind, ClusterProblems } from '../operations';
 import { Opens } from '../parts/action';
@@ -13,6 +13,22 @@ import { AddMachine } from './machines';
 
 const kinds: ChangeKind[] = ['NODE', 'INSTANCE', 'SERVICE', 'APP', 'CLUSTER', 'IMAGE', 'VOLUME_JOB'];
 const minute = 60_000;
+
+// Settled ignores a click on a button that has just moved up under the pointer, as it was meant for another problem.
+function Settled({ position, children }: { position: number; children: ReactNode }): ReactNode {
+  const { say } = useConsole();
+  const last = useRef({ position, movedAt: -Infinity });
+  useLayoutEffect(() => {
+    if (last.current.position !== position) last.current = { position, movedAt: performance.now() };
+  }, [position]);
+  const guard = (event: MouseEvent): void => {
+    const byPointer = event.detail > 0 && (event.target as Element).closest('button');
+    if (!byPointer || event.timeStamp - last.current.movedAt > 1000) return;
+    event.stopPropagation();
+    say('The list has just changed, so the click was ignored.', true);
+  };
+  return <div onClickCapture={guard}>{children}</div>;
+}
 
 export function NowPage(): ReactNode {
   const cluster = useCluster();
@@ -47,8 +63,10 @@ export function NowPage(): ReactNode {
         </p>
       ))}
       {why.problems.length > 0 && <h2 className="unseen">Problems, worst first</h2>}
-      {why.problems.map((problem) => (
-        <Problem key={problem.kind + problem.id} of={problem} />
+      {why.problems.map((problem, position) => (
+        <Settled key={problem.kind + problem.id} position={position}>
+          <Problem of={problem} />
+        </Settled>
       ))}
       {more > 0 && (
         <p>

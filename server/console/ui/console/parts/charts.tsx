@@ -119,7 +119,8 @@ export function Charts({ id }: { id: string }): ReactNode {
       {error && <p className="error">{sentence(error)}</p>}
       {usage?.points.length === 0 && (
         <p className="empty">
-          No usage is known for this time. The server samples it every 10 s, and keeps a day of it until it restarts.
+          No usage is known for this time. The server samples it every 10 s, and keeps a day of it until it restarts or
+          the object is removed.
         </p>
       )}
       {usage && until && usage.points.length > 0 && (

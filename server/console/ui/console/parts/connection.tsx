@@ -58,6 +58,7 @@ function TimeSlider(): ReactNode {
   const { present, at } = useConsole();
   const oldest = useQuery(OldestChange, {}).data?.changes?.edges[0]?.node.at;
   const [dragged, setDragged] = useState<number | null>(null);
+  const [typed, setTyped] = useState<string | null>(null); // an exact time, until Enter or the end of the focus
   useSeconds();
   const last = Math.floor(present.now() / 1000);
   const first = Math.min(oldest ? Math.ceil(Date.parse(oldest) / 1000) : last, last - 1);
@@ -73,6 +74,10 @@ function TimeSlider(): ReactNode {
     return () => clearTimeout(timer);
     // eslint-disable-next-line react-hooks/exhaustive-deps -- the passing of time must not restart the timer
   }, [dragged]);
+  const chooseTyped = (): void => {
+    if (typed) choose(Math.floor(new Date(typed).getTime() / 1000));
+    setTyped(null);
+  };
   const thumb = useRef<HTMLInputElement>(null);
   useEffect(() => thumb.current?.setAttribute('aria-valuetext', moment(value * 1000))); // instead of the seconds since 1970
   const local = new Date((value - new Date(value * 1000).getTimezoneOffset() * 60) * 1000).toISOString().slice(0, 19);
@@ -98,8 +103,10 @@ function TimeSlider(): ReactNode {
             type="datetime-local"
             step={1}
             aria-label="Exact time"
-            value={local}
-            onChange={(e) => e.target.value && setDragged(Math.floor(new Date(e.target.value).getTime() / 1000))}
+            value={typed ?? local}
+            onChange={(e) => setTyped(e.target.value)}
+            onKeyDown={(e) => e.key === 'Enter' && chooseTyped()}
+            onBlur={chooseTyped}
           />
           <button onClick={() => choose(last)}>Back to now</button>
         </div>

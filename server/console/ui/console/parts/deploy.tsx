@@ -1,4 +1,4 @@
-import { type ReactNode, useState } from 'react';
+import { type ReactNode, useRef, useState } from 'react';
 import { useConsole } from '../context';
 import { commandLine, splitWords, word } from '../format';
 import { type AppPageQuery, DeployApp, type DeployAppInput, PlanApp, type PlanAppQuery } from '../operations';
@@ -26,12 +26,12 @@ function variablesOf(text: string): Record<string, string> {
 
 // inputOf returns the settings that differ from those that the form began with.
 function inputOf(form: FormData, initial: Record<string, string>, path: string): DeployAppInput {
-  const changed = (name: string): boolean => textOf(form, name) !== (initial[name] ?? '');
+  const changed = (name: string): boolean => textOf(form, name) !== (initial[name] ?? '').replace(/\r\n?/g, '\n');
   const slash = path.indexOf('/');
   const input: DeployAppInput = { name: path.slice(slash + 1), project: slash < 0 ? undefined : path.slice(0, slash) };
   if (changed('image')) input.image = textOf(form, 'image');
   if (changed('command') && textOf(form, 'command')) input.command = splitWords(textOf(form, 'command'));
-  if (changed('command') && !textOf(form, 'command')) input.reset = ['command'];
+  input.reset = ['command', 'port', 'memLimitMb', 'cpuLimit'].filter((name) => changed(name) && !textOf(form, name));
   if (changed('env')) input.env = variablesOf(form.get('env') as string);
   for (const name of ['replicas', 'port', 'memLimitMb', 'cpuLimit'] as const) {
     if (changed(name)) input[name] = numberOf(form, name);
@@ -39,9 +39,19 @@ function inputOf(form: FormData, initial: Record<string, string>, path: string):
   return input;
 }
 
-function PlanView({ plan }: { plan: Plan }): ReactNode {
+interface Planned {
+  plan: Plan;
+  input: DeployAppInput;
+}
+
+function PlanView({ plan, input, isNew }: Planned & { isNew: boolean }): ReactNode {
+  const inQuotes = Object.entries(input.env ?? {}).flatMap(([name, value]) =>
+    /^(["']).*\1$/.test(value) ? [name] : [],
+  );
   return (
     <div role="status">
+      {isNew && !plan.creates && <p className="error">An app with this name exists. Deploy changes that app.</p>}
+      {inQuotes.length > 0 && <p>The quotes are part of the value of {inQuotes.join(', ')}.</p>}
       <h3>{plan.creates ? 'The app is created' : plan.changes.length > 0 ? 'What changes' : 'Nothing changes'}</h3>
       {!plan.creates && (
         <ul>
@@ -72,7 +82,8 @@ function PlanView({ plan }: { plan: Plan }): ReactNode {
 // DeployDialog creates an app, or changes one. It shows the plan first.
 export function DeployDialog({ app }: { app?: App }): ReactNode {
   const { client, say } = useConsole();
-  const [planned, setPlanned] = useState<{ plan: Plan; input: DeployAppInput } | null>(null);
+  const [planned, setPlanned] = useState<Planned | null>(null);
+  const edits = useRef(0);
   const spec = (app?.releases.find((r) => r.number === app.targetRelease) ?? app?.releases[0])?.spec;
   const initial: Record<string, string> =
     app && spec
@@ -88,7 +99,9 @@ export function DeployDialog({ app }: { app?: App }): ReactNode {
   const submit = async (form: FormData, progress: (text: string) => void): Promise<ReactNode> => {
     if (!planned) {
       const input = inputOf(form, initial, app ? `${app.project}/${app.name}` : textOf(form, 'name'));
+      const before = edits.current;
       const { planApp } = await whilePulling(() => client.run(PlanApp, { input }), progress);
+      if (edits.current !== before) throw new Error('The form has changed meanwhile. Show the plan again.');
       if (planApp) setPlanned({ plan: planApp, input });
       return false;
     }
@@ -106,7 +119,13 @@ export function DeployDialog({ app }: { app?: App }): ReactNode {
       submit={planned ? 'Deploy' : 'Show the plan'}
       onSubmit={submit}
     >
-      <div className="fields" onChange={() => setPlanned(null)}>
+      <div
+        className="fields"
+        onChange={() => {
+          edits.current++;
+          setPlanned(null);
+        }}
+      >
         {!app && (
           <Field label="Name">
             {text('name', { required: true, autoFocus: true, placeholder: 'web, or shop/web' })}
@@ -120,7 +139,13 @@ export function DeployDialog({ app }: { app?: App }): ReactNode {
         <Field label="Memory in MiB">{number('memLimitMb', 'default')}</Field>
         <Field label="CPU in percent of a core">{number('cpuLimit', 'default')}</Field>
         <div className="whole">
-          <Field label="Command">{text('command', { placeholder: 'that of the image' })}</Field>
+          <Field label="Command">
+            {/[\r\n]/.test(initial.command ?? '') ? (
+              <textarea name="command" rows={4} defaultValue={initial.command} spellCheck={false} />
+            ) : (
+              text('command', { placeholder: 'that of the image' })
+            )}
+          </Field>
           <Field
             label="Variables"
             hint="One NAME=VALUE per line. Others stay as they are. For volumes, checks and the rest, use muster deploy."
@@ -129,7 +154,7 @@ export function DeployDialog({ app }: { app?: App }): ReactNode {
           </Field>
         </div>
       </div>
-      {planned && <PlanView plan={planned.plan} />}
+      {planned && <PlanView {...planned} isNew={!app} />}
     </Ask>
   );
 }

@@ -54,6 +54,9 @@ const columns: Record<Kind | 'REPLICA', Column<Line>[]> = {
 
 const pageSize = 25;
 
+// The entry in the browser's history keeps the filters, so that Back restores them.
+const remembered = (): Record<string, string> => (history.state as Record<string, string> | null) ?? {};
+
 interface Props {
   kind: Kind;
   noun: string;
@@ -65,7 +68,7 @@ interface Props {
 // Lines lists objects of one kind, the worst first, a page at a time.
 export function Lines({ kind, noun, where, replicas, empty }: Props): ReactNode {
   const cluster = useCluster();
-  const [typed, setTyped] = useState('');
+  const [typed, setTyped] = useState(remembered()[noun] ?? '');
   const [asked, setPage] = useState(0);
   const words = useDeferredValue(typed).toLowerCase().split(' ').filter(Boolean);
   const all = where ? cluster.all(kind).filter(where) : cluster.all(kind);
@@ -81,6 +84,7 @@ export function Lines({ kind, noun, where, replicas, empty }: Props): ReactNode 
             aria-label={`Filter ${noun}s`}
             placeholder="Filter by name, state, machine or image"
             value={typed}
+            onBlur={() => history.replaceState({ ...remembered(), [noun]: typed }, '')}
             onChange={(event) => {
               setTyped(event.target.value);
               setPage(0);

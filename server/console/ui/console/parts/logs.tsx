@@ -1,58 +1,23 @@
 import { type ReactNode, useDeferredValue, useEffect, useLayoutEffect, useRef, useState } from 'react';
 import { useConsole } from '../context';
-import { bytes, counted } from '../format';
+import { bytes, counted, some } from '../format';
+import { LogBuffer, type LogLine, type LogSource } from '../log';
 import { InstanceLogs, ServiceLogs } from '../operations';
 import { Copy } from './copy';
+import { useSeconds } from './time';
 
-export interface LogSource {
-  id: string; // of an instance or a service
-  name: string;
-}
-
-interface LogLine {
-  number: number;
-  source: string;
-  text: string;
-}
-
-const kept = 10_000; // lines in memory
 const drawn = 1000; // lines on the page; a search looks through all
-const longest = 4000; // characters of a line
 
-// eslint-disable-next-line no-control-regex -- these are the characters to remove
-const controls = /\x1b\[[0-9;?]*[ -/]*[@-~]|[\x00-\x08\x0b-\x1f\x7f]/g;
-
-// LogBuffer collects the lines of several sources. The last line of each may be incomplete.
-class LogBuffer {
-  lines: LogLine[] = [];
-  private count = 0;
-  private readonly open = new Map<string, LogLine>();
-
-  add({ id, name }: LogSource, text: string): void {
-    const parts = text.split('\n');
-    parts.forEach((part, k) => {
-      const last = k === parts.length - 1;
-      if (last && part === '') return;
-      let line = this.open.get(id);
-      if (!line) this.lines.push((line = { number: this.count++, source: name, text: '' }));
-      if (line.text.length <= longest) {
-        line.text = (line.text + part).replace(controls, '');
-        if (line.text.length > longest) line.text = `${line.text.slice(0, longest)} […]`;
-      }
-      if (last) this.open.set(id, line);
-      else this.open.delete(id);
-    });
-    if (this.lines.length > kept * 1.1) this.lines = this.lines.slice(-kept);
-  }
-}
-
-// useLog follows the output of some sources, and resumes after a lost connection.
-function useLog(sources: LogSource[]): LogLine[] {
-  const { client } = useConsole();
+// useLog follows the output of some sources, and resumes after a lost connection. `waiting` has the sources that the
+// server refuses for now.
+function useLog(sources: LogSource[]): { lines: LogLine[]; waiting: LogSource[] } {
+  const { client, present } = useConsole();
   const [buffer] = useState(() => new LogBuffer());
   const [, setVersion] = useState(0);
   const following = useRef(new Map<string, () => void>());
   const timer = useRef(0);
+  const [refusedAt] = useState(() => new Map<string, number>());
+  useSeconds();
   useEffect(() => {
     const add = (source: LogSource, text: string): void => {
       buffer.add(source, text);
@@ -72,9 +37,11 @@ function useLog(sources: LogSource[]): LogLine[] {
         variables: () => ({ id: source.id, after, tail: after ? undefined : Math.floor(drawn / sources.length) }),
         next: ({ piece }) => {
           if (!piece) return;
+          refusedAt.delete(source.id);
           after = piece.place;
           add(source, (piece.skipped > 0 ? `[${bytes(piece.skipped)} are no longer kept]\n` : '') + piece.text);
         },
+        waits: () => refusedAt.set(source.id, present.now()),
         end: (error) => error && add(source, `[${error}]\n`),
       });
       following.current.set(source.id, stop);
@@ -84,7 +51,7 @@ function useLog(sources: LogSource[]): LogLine[] {
     const all = following.current;
     return () => all.forEach((stop) => stop());
   }, []);
-  return buffer.lines;
+  return { lines: buffer.lines, waiting: sources.filter((s) => present.now() - (refusedAt.get(s.id) ?? 0) < 3000) };
 }
 
 function Marked({ text, search }: { text: string; search: string }): ReactNode {
@@ -100,7 +67,7 @@ function Marked({ text, search }: { text: string; search: string }): ReactNode {
 }
 
 function Output({ sources, named, tools }: { sources: LogSource[]; named: boolean; tools?: ReactNode }): ReactNode {
-  const lines = useLog(sources);
+  const { lines, waiting } = useLog(sources);
   const [typed, setTyped] = useState('');
   const [frozen, setFrozen] = useState<LogLine[] | null>(null); // null: it follows
   const search = useDeferredValue(typed).toLowerCase();
@@ -110,7 +77,9 @@ function Output({ sources, named, tools }: { sources: LogSource[]; named: boolea
     if (!frozen) view.current?.scrollTo(0, view.current.scrollHeight);
   });
   const scrolled = ({ scrollTop, scrollHeight, clientHeight }: HTMLElement): void => {
-    if (!frozen && scrollHeight - scrollTop - clientHeight > 40) setFrozen([...lines]);
+    const below = scrollHeight - scrollTop - clientHeight;
+    if (!frozen && below > 40) setFrozen([...lines]);
+    if (frozen && below < 2 && scrollTop > 0 && !search) setFrozen(null);
   };
   return (
     <>
@@ -133,6 +102,15 @@ function Output({ sources, named, tools }: { sources: LogSource[]; named: boolea
           {counted(found.length, 'line')}
         </span>
       </div>
+      {waiting.length > 0 && (
+        <p className="error" role="status">
+          The output of {some(waiting.map((s) => s.name))} is missing, because too many logs are open. It follows when
+          others are closed.
+        </p>
+      )}
+      {sources.length > 1 && (
+        <p className="muted">Earlier output is grouped by replica. New output follows as it arrives.</p>
+      )}
       <div
         className="log"
         role="log"
@@ -155,7 +133,7 @@ function Output({ sources, named, tools }: { sources: LogSource[]; named: boolea
   );
 }
 
-const together = 10; // sources that are followed at once
+const together = 5; // sources that are followed at once; by default a node serves 16
 
 // Logs shows the output of one source, or of several together.
 export function Logs({ sources, named = false }: { sources: LogSource[]; named?: boolean }): ReactNode {

@@ -74,9 +74,11 @@ function SourceDialog({ op, variables, command }: Source): ReactNode {
   );
 }
 
+const lasting = 'Terminal'; // this part stays while another is shown, so that its command runs on
+
 // Sections shows one of several parts of a page. The address has the choice.
 export function Sections({ label, parts }: { label: string; parts: Record<string, ReactNode> }): ReactNode {
-  const names = Object.keys(parts).filter((name) => parts[name]);
+  const names = Object.keys(parts).filter((name) => Boolean(parts[name]));
   const asked = useRoute().params.get('tab');
   const chosen = names.find((name) => name.toLowerCase() === asked) ?? names[0];
   return (
@@ -88,9 +90,11 @@ export function Sections({ label, parts }: { label: string; parts: Record<string
           </Tab>
         ))}
       </TabList>
-      <TabPanel key={chosen} id={chosen} className="panel">
-        {parts[chosen ?? '']}
-      </TabPanel>
+      {names.map((name) => (
+        <TabPanel key={name} id={name} className="panel" shouldForceMount={name === lasting}>
+          {parts[name]}
+        </TabPanel>
+      ))}
     </Tabs>
   );
 }

@@ -34,7 +34,11 @@ export function Terminal({ instance }: { instance: string }): ReactNode {
           Add busybox, for images without a shell
         </label>
         <button className="primary">Open a terminal</button>
-        {request && <span className="muted">Shift+Tab leaves the terminal.</span>}
+        {request && (
+          <span className="muted">
+            Shift+Tab leaves the terminal, Ctrl+Shift+V pastes. Leaving this page ends the command.
+          </span>
+        )}
       </form>
       {request && (
         <iframe

@@ -116,9 +116,8 @@ generate: ## write the generated code anew: gqlgen, genqlient, muster-init, the 
 check: ## what CI asks before the tests: generated code is current, lint, the checks of the console, and compat
 	@internal/build/setup.sh test
 	@internal/build/generated.sh --check
-	@$(MAKE) --no-print-directory lint
 	@internal/build/console-check.sh
-	@$(MAKE) --no-print-directory compat
+	@$(MAKE) --no-print-directory --jobs=2 --output-sync lint compat # compat mostly waits
 
 compat: ## check that all that the last release offers still works
 	@internal/build/setup.sh run

@@ -33,7 +33,9 @@ func (b *Binary) startCluster(ctx context.Context) (*cluster, error) {
 	_ = listener.Close() // frees the port for the server
 	c := &cluster{url: "http://" + address}
 	b.env = append(b.env, "MUSTER_SERVER="+c.url)
-	err = c.start(b.command(ctx, b.path, "server", "--data-dir", "data", "--listen", address), "server.log")
+	// The start-up grace is the condition that `cluster health` shows. It has to outlast the session on a busy machine.
+	err = c.start(b.command(ctx, b.path, "server", "--data-dir", "data", "--listen", address,
+		"--unhealthy-after", "10m", "--prune-after", "20m"), "server.log")
 	if err == nil {
 		err = c.wait(ctx, func() bool { return c.isReady(ctx) })
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // App explains an app by its status and by the replicas that have a problem.
@@ -52,6 +53,9 @@ func (w answer) replicas(a *muster.App) (own bool) {
 	}
 	if len(sick) > 0 {
 		w.CauseID, w.Evidence = string(sick[0].ID), w.Facts.ServiceEvidence(sick[0])
+		if n := w.View.NodeByUID(state.NodeOf(w.View.AnyInstance(sick[0].InstanceID))); isSilent(n) {
+			w.CauseID = string(n.UID)
+		}
 	}
 	return own
 }
@@ -69,10 +73,15 @@ func (w answer) room(a *muster.App) {
 	if a.WaitingReplicas == 0 || !strings.Contains(a.StatusReason, " for room: ") {
 		return
 	}
+	if m := lacksImage.FindStringSubmatch(a.StatusReason); m != nil {
+		w.supplyImage(m[1])
+	}
 	w.advise(muster.Remedy{
 		Title: "Add a machine", Text: "add a node, or free room on one", Command: "muster token create",
 	})
-	if fit := a.Replicas - a.WaitingReplicas; fit > 0 && (a.CurrentRelease == 0 || !a.RollsOut()) {
+	// The successor of a replica that is drained waits too, and no ready replica must end for it.
+	fit := max(a.Replicas-a.WaitingReplicas, a.ReadyReplicas)
+	if fit > 0 && fit < a.Replicas && (a.CurrentRelease == 0 || !a.RollsOut()) {
 		w.advise(muster.Remedy{
 			Title: fmt.Sprintf("Scale to %d", fit), Text: "or run only the replicas that fit: %s",
 			Command:  fmt.Sprintf("muster app scale %s %d", w.Name, fit),
@@ -109,7 +118,9 @@ func (w answer) releases(a *muster.App, sick bool) {
 		}
 	case a.Desired != muster.WantRunning:
 	case failed != nil:
-		if !strings.Contains(a.StatusReason, failed.StatusReason) {
+		if !strings.Contains(a.StatusReason, failed.StatusReason) && strings.Contains(a.StatusReason, "has failed") {
+			w.because("%s", failed.StatusReason)
+		} else if !strings.Contains(a.StatusReason, failed.StatusReason) {
 			w.because("release %d has failed: %s", failed.Number, failed.StatusReason)
 		}
 		w.CauseID = failed.ID

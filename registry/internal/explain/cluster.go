@@ -3,6 +3,7 @@ package explain
 import (
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/imageref"
@@ -50,6 +51,13 @@ func (e Explainer) condition(c *muster.Condition) *muster.Why {
 			Command: "muster backup create muster.backup",
 		})
 	case muster.VolumeBackupLate, muster.VolumeBackupUnverified:
+		if strings.Contains(c.Reason, "muster volume key create") {
+			w.advise(muster.Remedy{
+				Title: "Create the key", Text: "create the key, and keep it outside of the cluster: %s",
+				Command: "muster volume key create",
+			})
+			break
+		}
 		w.volumeBackups(c.Name)
 	case muster.DiskLow, muster.DiskFailed:
 		w.advise(muster.Remedy{

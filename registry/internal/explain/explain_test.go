@@ -215,6 +215,11 @@ func TestExplain(t *testing.T) {
 			[]string{"came 3s ago, and it accepts no new instances\n", "muster node drain a"},
 			"as root", "a",
 		},
+		"a drain that waits": {
+			func(c *scene) { c.n.Schedulable, c.n.Drain = false, &muster.Drain{Since: now} }, "a",
+			[]string{"BUSY DRAINING", "the drain waits for web\n", "muster node drain --plan a"},
+			"remove", "",
+		},
 		"a cordoned node": {
 			func(c *scene) { c.n.Schedulable = false }, "a", []string{"IDLE CORDONED", "muster node uncordon a"}, "drain", "",
 		},

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -137,16 +138,30 @@ func (w answer) terminate(i *muster.Instance, text string) {
 	})
 }
 
+// lacksImage matches the scheduler's reason for a node without an image.
+var lacksImage = regexp.MustCompile(`lacks the image "([^"]+)"`)
+
+// supplyImage advises on an image that neither the server nor a node has.
+func (w answer) supplyImage(name string) {
+	if name == "minimal" {
+		w.advise(muster.Remedy{
+			Title: "Build the image", Text: "build the image on each node that lacks it, as root: %s",
+			Command: "muster image build-minimal",
+		})
+	}
+	w.advise(muster.Remedy{
+		Title: "Pull the image", Text: "import the image, or pull it: %s",
+		Command: "muster image pull REFERENCE --as " + name,
+	})
+}
+
 // waits explains why no node accepts the instance.
 func (w answer) waits(i *muster.Instance) {
 	refusals := w.Facts.Refusals(i)
 	w.refused(refusals)
 	for _, r := range refusals {
 		if strings.Contains(r.Reason, "lacks the image") {
-			w.advise(muster.Remedy{
-				Title: "Pull the image", Text: "import the image, or pull it: %s",
-				Command: "muster image pull REFERENCE --as " + i.BaseImage,
-			})
+			w.supplyImage(i.BaseImage)
 		}
 		if strings.Contains(r.Reason, "cordoned") && len(w.Remedies) < named {
 			w.uncordon(r.NodeID, "allow new instances on the node: %s")
@@ -180,7 +195,7 @@ func (w answer) refused(refusals []*muster.Refusal) {
 		if len(nodes[reason]) == 1 {
 			w.because("node %s cannot run it: %s", nodes[reason][0], reason)
 		} else {
-			w.because("the nodes %s cannot run it: %s", some(nodes[reason]), reason)
+			w.because("the nodes %s cannot run it, each for this reason: %s", some(nodes[reason]), reason)
 		}
 	}
 	if len(reasons) > mostReasons {

@@ -40,6 +40,13 @@ func (e Explainer) Node(n *muster.Node) *muster.Why {
 	case !n.Live():
 	case n.Drain != nil:
 		w.because("a drain began at %s; it accepts no new instances", n.Drain.Since.Format(time.RFC3339))
+		if left := w.instancesOn(n, "the drain waits for "); left != "" && n.Drain.Done == nil {
+			w.because("%s", left)
+			w.advise(muster.Remedy{
+				Title: "See the plan", Text: "see what moves where, and what stays and why: %s",
+				Command: "muster node drain --plan " + string(n.ID),
+			})
+		}
 		w.uncordon(n.ID, "allow new instances again: %s")
 	case !n.Schedulable:
 		w.because("it is cordoned and accepts no new instances")

@@ -22,6 +22,11 @@ const pingEvery = 3000;
 const silenceLimit = 8000; // after this, the connection counts as lost
 const longestPause = 2000; // between attempts
 
+const whyEnded = (reason: string): string =>
+  reason.includes('revoked')
+    ? 'The session has ended: you signed out in another tab, or the session or its key was revoked.'
+    : reason || 'The session has ended.';
+
 // Client speaks to the API for one session.
 export class Client {
   heardAt = Date.now();
@@ -48,7 +53,7 @@ export class Client {
         },
         closed: (event) => {
           this.open = false;
-          if (event instanceof CloseEvent && event.code === forbidden) ended(event.reason || 'The session has ended.');
+          if (event instanceof CloseEvent && event.code === forbidden) ended(whyEnded(event.reason));
         },
       },
     });

@@ -50,6 +50,10 @@ export const quoted = (text: string): string =>
 
 export const commandLine = (words: string[]): string => words.map(quoted).join(' ');
 
+// shownCommand is commandLine with the characters that would reorder the text as escapes.
+export const shownCommand = (words: string[]): string =>
+  commandLine(words).replace(/[\u202a-\u202e\u2066-\u2069]/g, (c) => `\\u${c.charCodeAt(0).toString(16)}`);
+
 // splitWords splits a command line as a shell does, by blanks, quotes and backslashes. It expands nothing.
 export function splitWords(line: string): string[] {
   const part = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)|(\s+)|(.)/gs;

@@ -79,6 +79,7 @@ async function run(instance: string, request: object): Promise<void> {
       ended = true;
       return note((JSON.parse(data) as { message: string }).message);
     }
+    if (data.byteLength === 0) return; // it only keeps the connection open
     const [type, payload] = [new Uint8Array(data)[0], new Uint8Array(data, 1)];
     const json = <T>(): T => JSON.parse(new TextDecoder().decode(payload)) as T;
     if (type === stdout || type === stderr) {

@@ -1,6 +1,6 @@
 import type { ReactNode } from 'react';
 import { useCluster, useConsole } from '../context';
-import { commandLine, cores, counted, mebibytes, quoted, some } from '../format';
+import { shownCommand, cores, counted, mebibytes, quoted, some } from '../format';
 import * as api from '../operations';
 import { Action, Opens, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';
@@ -40,7 +40,7 @@ export function AppPage({ id }: { id: string }): ReactNode {
         <Facts
           of={{
             Image: release.spec.image,
-            Command: commandLine(release.spec.command),
+            Command: shownCommand(release.spec.command),
             Port: release.spec.port,
             'Each replica': `${cores(release.spec.cpuLimit)}, ${mebibytes(release.spec.memLimitMb)}`,
             Volumes: release.spec.volumes.map((v) => v.name).join(', '),

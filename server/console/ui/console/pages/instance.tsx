@@ -1,6 +1,6 @@
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
-import { commandLine, cores, mebibytes, some } from '../format';
+import { shownCommand, cores, mebibytes, some } from '../format';
 import * as api from '../operations';
 import { Action, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';
@@ -41,9 +41,10 @@ export function InstancePage({ id }: { id: string }): ReactNode {
           Machine: line?.nodeId && <Name kind="NODE" id={line.nodeId} />,
           App: line?.appId && <AppName id={line.appId} />,
           Image: i.baseImage,
-          Command: commandLine(i.command),
+          Command: shownCommand(i.command),
           Size: `${cores(i.cpuLimit)}, ${mebibytes(i.memLimitMb)}`,
           Address: i.addr,
+          Disk: diskOf(i.usage?.diskMb, i.diskLimitMb),
           Volumes: i.volumes
             .map((v) => `${v.name || v.hostPath} at ${v.path}${v.readOnly ? ', read-only' : ''}`)
             .join('; '),
@@ -105,4 +106,9 @@ function Actions({ of, replica }: { of: Instance; replica: boolean }): ReactNode
       <WhoCan what="start, stop and terminate instances" />
     </>
   );
+}
+
+function diskOf(used: number | null | undefined, limit: number): string {
+  const parts = [typeof used === 'number' && `${mebibytes(used)} used`, limit > 0 && `limit ${mebibytes(limit)}`];
+  return parts.filter(Boolean).join(', ');
 }

@@ -1,6 +1,6 @@
 import type { ReactNode } from 'react';
 import { useCluster } from '../context';
-import { commandLine } from '../format';
+import { shownCommand } from '../format';
 import * as api from '../operations';
 import { Action, WhoCan } from '../parts/action';
 import { Charts } from '../parts/charts';
@@ -42,7 +42,7 @@ export function ServicePage({ id }: { id: string }): ReactNode {
           Instance: <Name kind="INSTANCE" id={s.instanceId} />,
           Machine: line?.nodeId && <Name kind="NODE" id={line.nodeId} />,
           App: line?.appId && <AppName id={line.appId} />,
-          Command: commandLine(s.command),
+          Command: shownCommand(s.command),
           Address: line?.address,
           Restarts: String(s.restarts),
           Variables: s.envNames.join(', '),

@@ -13,7 +13,7 @@ VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 RACE := ./agent/artifact ./agent/check ./agent/deploy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... \
 	./internal/simulation ./registration ./registry/... ./server
 
-.PHONY: help setup run build install package man test test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench lint generate check compat clean
+.PHONY: help setup run build install package man test test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench bench-peers bench-growth lint generate check compat clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -102,11 +102,21 @@ bench: ## print a table of the benchmarks' figures
 	@internal/build/setup.sh run
 	@internal/build/bench.sh
 
+bench-peers: ## measure the server beside etcd and nats-server: 8 minutes
+	@$(MAKE) --no-print-directory build
+	@internal/build/peers.sh
+
+bench-growth: ## measure each operation among 100, 1,000 and 10,000 nodes
+	@internal/build/setup.sh run
+	@internal/build/bench.sh -bench=Growth -benchtime=400x
+
 lint: ## formatting, vet, staticcheck and the rules of the house
 	@unformatted=$$(go tool gofumpt -l .); \
 	if [ -n "$$unformatted" ]; then echo "not formatted: run \`go tool gofumpt -w\` on:" $$unformatted; exit 1; fi
 	go vet -tags=upgrade,packages,images,console ./...
 	go tool staticcheck -tags=upgrade,packages,images,console ./...
+	go -C internal/bench/peers vet .
+	cd internal/bench/peers && "$$(go -C ../../.. tool -n staticcheck)" .
 	go test ./internal/deptest
 
 generate: ## write the generated code anew: gqlgen, genqlient, muster-init, the console, the JavaScript clients of tests

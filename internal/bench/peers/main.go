@@ -1,0 +1,66 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// settings are the flags.
+type settings struct {
+	bin     string
+	jobs    *regexp.Regexp
+	systems *regexp.Regexp
+	conns   []int
+	rounds  int
+	lasts   time.Duration
+	profile string
+}
+
+func parseFlags() (s settings) {
+	flag.StringVar(&s.bin, "bin", "bin", "directory with the programs muster, etcd and nats-server")
+	flag.IntVar(&s.rounds, "rounds", 3, "number of turns of each server; the table has the medians")
+	flag.DurationVar(&s.lasts, "for", 2*time.Second, "duration of each measurement")
+	flag.StringVar(&s.profile, "profile", "", "directory for CPU profiles of muster, which then runs slower")
+	jobs := flag.String("jobs", "", "regular expression that selects jobs")
+	systems := flag.String("systems", "", "regular expression that selects servers")
+	conns := flag.String("connections", "1,16,64", "numbers of connections")
+	flag.Parse()
+	s.jobs, s.systems = regexp.MustCompile(*jobs), regexp.MustCompile(*systems)
+	for text := range strings.SplitSeq(*conns, ",") {
+		s.conns = append(s.conns, must(strconv.Atoi(text)))
+	}
+	return s
+}
+
+// must ends the measurement at the first error: a figure of a run with errors means nothing.
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}
+
+func check(err error) {
+	if err != nil {
+		log.Panic(err) // the servers end with this process
+	}
+}
+
+func main() {
+	s := parseFlags()
+	results := &table{}
+	for round := range s.rounds {
+		for _, sys := range []system{&muster{}, &muster{overHTTP: true}, &etcd{}, &nats{}} {
+			if !s.systems.MatchString(sys.name()) {
+				continue
+			}
+			fmt.Fprintf(os.Stderr, "round %d of %d: %s\n", round+1, s.rounds, sys.name())
+			(&turn{settings: s, system: sys, results: results}).run()
+		}
+	}
+	results.print(os.Stdout)
+}

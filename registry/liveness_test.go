@@ -218,3 +218,30 @@ func rowsChanged(t *testing.T, w *world) int64 {
 	}
 	return n
 }
+
+func TestLiveness_SilenceIsNoticedAtTheThreshold(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world, _ *ledger) {
+		const apart, late = 137 * time.Millisecond, 25 * time.Millisecond
+		time.Sleep(time.Minute)
+		var due []time.Time
+		for k := range 10 {
+			if k < 5 { // the others keep the brake from holding
+				due = append(due, time.Now().Add(30*time.Second))
+			} else if k == 5 {
+				time.Sleep(10 * time.Second)
+			}
+			w.join(t, fmt.Sprint("n", k), 2, 1024)
+			time.Sleep(apart)
+		}
+		for k, at := range due {
+			for _, want := range []muster.NodeStatus{muster.Healthy, muster.Unhealthy} {
+				time.Sleep(time.Until(at.Add(-time.Millisecond)))
+				synctest.Wait()
+				if got := w.Node(fmt.Sprint("n", k)).Status; got != want {
+					t.Errorf("node %d is %s at %s after its threshold", k, got, time.Since(due[k]))
+				}
+				at = at.Add(late)
+			}
+		}
+	})
+}

@@ -17,12 +17,17 @@ func (r *Registry) wakeSweeper() {
 	}
 }
 
-// sweep checks the silence and the conditions of the nodes at each SweepInterval, and whenever it is woken.
+// shortestWait is the least time until the next sweep for a node that is due. Nodes that are due within it share one.
+const shortestWait = 20 * time.Millisecond
+
+// sweep checks the silence and the conditions of the nodes at each SweepInterval, whenever it is woken, and at the
+// moment at which a node becomes UNHEALTHY.
 func (r *Registry) sweep(ctx context.Context) error {
 	ticker := time.NewTicker(r.opts.SweepInterval)
 	defer ticker.Stop()
 	early := time.NewTicker(max(r.opts.SweepInterval/3, time.Millisecond))
 	defer early.Stop()
+	var due <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
@@ -34,8 +39,12 @@ func (r *Registry) sweep(ctx context.Context) error {
 			continue
 		case <-ticker.C:
 		case <-r.sweeps:
+		case <-due:
 		}
-		r.sweepOnce(ctx)
+		due = nil
+		if next := r.sweepOnce(ctx); !next.IsZero() && time.Until(next) < r.opts.SweepInterval {
+			due = time.After(max(time.Until(next), shortestWait))
+		}
 		r.settleConditions(ctx)
 	}
 }
@@ -79,6 +88,7 @@ type survey struct {
 	expires  bool // a node would become UNHEALTHY or be pruned
 	silent   []*muster.Node
 	grace    bool
+	next     time.Time // when the next node becomes UNHEALTHY unless it is heard; zero: there is none
 }
 
 func (r *Registry) survey(now time.Time) (*survey, bool) {
@@ -94,6 +104,9 @@ func (r *Registry) survey(now time.Time) (*survey, bool) {
 		o := r.observation(n, now, s.believed)
 		s.count.Add(r.opts.Liveness, o)
 		s.expires = s.expires || r.opts.Liveness.Expires(o)
+		if left := r.opts.Liveness.UnhealthyAfter - o.Silence; left > 0 && (s.next.IsZero() || left < s.next.Sub(now)) {
+			s.next = now.Add(left)
+		}
 		if r.opts.Liveness.Overdue(o) {
 			s.silent = append(s.silent, n)
 		}
@@ -130,13 +143,14 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-func (r *Registry) sweepOnce(ctx context.Context) {
+// sweepOnce returns survey.next.
+func (r *Registry) sweepOnce(ctx context.Context) time.Time {
 	now := time.Now()
 	r.pulse.Look(now)
 	postponed := r.postpone(now)
 	s, ok := r.survey(now)
 	if !ok {
-		return
+		return time.Time{}
 	}
 	r.saveSilence(s)
 	turns := append(r.brakeTurn(s), r.postponementTurn(s, postponed)...)
@@ -150,14 +164,15 @@ func (r *Registry) sweepOnce(ctx context.Context) {
 		}
 	}
 	if len(turns) == 0 && len(nodes) == 0 {
-		return
+		return s.next
 	}
 	if err := r.system(ctx, r.turn(turns, nodes, s.believed)); err != nil {
 		r.Logger.Warn("what a sweep found was not committed; the next one tries again",
 			"nodes", len(nodes), "conditions", len(turns), "err", err)
-		return
+		return s.next
 	}
 	r.tell(turns, nodes)
+	return s.next
 }
 
 // tell logs the transitions of a sweep.

@@ -73,6 +73,9 @@ func portText(port *int) string {
 func CompareEntries(a, b *Entry) int {
 	x, _ := netip.ParseAddr(a.Address)
 	y, _ := netip.ParseAddr(b.Address)
+	if order := x.Compare(y); order != 0 { // IPv4 before IPv6
+		return order
+	}
 	port := func(e *Entry) int {
 		if e.Port == nil {
 			return 0
@@ -80,7 +83,7 @@ func CompareEntries(a, b *Entry) int {
 		return *e.Port
 	}
 	return cmp.Or(
-		cmp.Compare(x.BitLen(), y.BitLen()), x.Compare(y), cmp.Compare(port(a), port(b)),
+		cmp.Compare(port(a), port(b)),
 		cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Protocol, b.Protocol),
 		cmp.Compare(a.Service, b.Service), cmp.Compare(a.Key, b.Key),
 	)

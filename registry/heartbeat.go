@@ -2,7 +2,6 @@ package registry
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -178,6 +177,9 @@ func (r *Registry) Heartbeat(ctx context.Context, in muster.HeartbeatInput) (*mu
 		return nil, err
 	}
 	r.heard(n.UID)
+	if key := muster.PrincipalOf(ctx).Key; key != "" { // on a socket, it was authenticated only once
+		r.used.stamp(key, r.opts.Now())
+	}
 	if in.Stopping {
 		r.beats.stop(n.UID)
 	}
@@ -190,7 +192,7 @@ func (r *Registry) Heartbeat(ctx context.Context, in muster.HeartbeatInput) (*mu
 	if !in.Stopping { // the heartbeat of a stopping agent has no conditions
 		r.beats.setConditions(n.UID, reportedConditions(in.Conditions))
 	}
-	changed := !slices.Equal(n.Conditions, r.nodeConditions(v, n))
+	changed := r.reportsOther(n)
 	if changed {
 		r.conditionChecks.add(n.UID)
 	}

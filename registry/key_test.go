@@ -294,6 +294,22 @@ func TestKey_Expires(t *testing.T) {
 	})
 }
 
+// An agent's key is checked once, when its socket opens.
+func TestKey_AHeartbeatIsAUse(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world, _ *ledger) {
+		k, text := w.made(t, muster.CreateAccessKeyInput{Name: "agents", Role: muster.Admin})
+		agent := w.holder(t, text)
+		time.Sleep(3 * time.Hour)
+		n := w.join(t, "n1", 2, 1024)
+		if _, err := w.Heartbeat(agent, muster.HeartbeatInput{UID: n.UID, Incarnation: 1}); err != nil {
+			t.Fatal(err)
+		}
+		if at := w.LastUsed(k); time.Since(*at) > time.Minute {
+			t.Errorf("last used %s ago", time.Since(*at))
+		}
+	})
+}
+
 func TestKey_LastUsedToTheHour(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, l *ledger) {
 		k, text := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Viewer})

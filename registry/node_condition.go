@@ -52,12 +52,23 @@ func (b *beats) conditions(uid muster.NodeUID) (reported []muster.NodeCondition,
 // nodeConditions returns the present conditions of a node, as reported by its agent and observed by the server. Before
 // the first heartbeat, the stored ones stand in for the agent's.
 func (r *Registry) nodeConditions(v View, n *muster.Node) []muster.NodeCondition {
+	return r.withReported(n, r.observedConditions(v, n))
+}
+
+// reportsOther reports whether the agent's conditions differ from the stored ones. Observed conditions are left to
+// dueNodes, so that a heartbeat does not visit the node's instances.
+func (r *Registry) reportsOther(n *muster.Node) bool {
+	return !slices.Equal(slices.DeleteFunc(slices.Clone(n.Conditions), isObserved), r.withReported(n, nil))
+}
+
+// withReported returns the agent's conditions and some others, sorted, and each with the time at which it began.
+func (r *Registry) withReported(n *muster.Node, observed []muster.NodeCondition) []muster.NodeCondition {
 	reported, ok := r.beats.conditions(n.UID)
 	if !ok {
 		reported = n.Conditions
 	}
 	all := slices.DeleteFunc(slices.Clone(reported), isObserved)
-	all = append(all, r.observedConditions(v, n)...)
+	all = append(all, observed...)
 	now := state.Stamp(r.opts.Now())
 	for k := range all {
 		c := &all[k]

@@ -2,15 +2,15 @@ package registry
 
 import (
 	"context"
-	"fmt"
+	"encoding/binary"
+	"encoding/hex"
 
 	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // peersTag returns a tag that changes whenever a node's list of peers does.
 func (r *Registry) peersTag(v View) string {
-	return fmt.Sprintf("%016x", v.Meta().Peers+state.PeerDigest(r.opts.InstanceNetwork.String()))
+	return hex.EncodeToString(binary.BigEndian.AppendUint64(nil, v.Meta().Peers+r.networkDigest))
 }
 
 // Peers returns the other nodes and the networks of their instances. UNKNOWN_NODE: the agent must register again;

@@ -18,6 +18,8 @@ import (
 
 // feed remembers what it is to keep.
 type feed struct {
+	forgets bool // Update does nothing, so that its cost does not count
+
 	keeps, updates atomic.Int64 // calls of Keep and Update
 
 	mu   sync.Mutex
@@ -33,6 +35,9 @@ func (f *feed) Keep(entries []registry.FeedEntry) {
 }
 
 func (f *feed) Update(changed []registry.FeedEntry, removed []*muster.Registration) {
+	if f.forgets {
+		return
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	gone := map[string]bool{}

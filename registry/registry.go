@@ -21,6 +21,7 @@ import (
 type Registry struct {
 	Deps
 	opts          Options
+	networkDigest uint64 // of opts.InstanceNetwork
 	commits       *state.Committer
 	beats         beats
 	agentRequests agentRequests
@@ -81,6 +82,7 @@ func Open(ctx context.Context, deps Deps, opts Options) (*Registry, error) {
 	r.tags.latest = map[string]*tagLookup{}
 	r.pasts.loading = make(chan struct{}, 1)
 	r.histories.of, r.histories.sampled = map[string]*series.Series{}, make(chan struct{})
+	r.networkDigest = state.PeerDigest(r.opts.InstanceNetwork.String())
 	r.policy = newPublishPolicy()
 	r.grants.opened = time.Now()
 	r.pulse = liveness.NewPulse(r.opts.Liveness.Interval, r.opts.Now)

@@ -76,10 +76,9 @@ func (s *Store) finish(tx *gorm.DB) error {
 func advance(tx *gorm.DB, b *muster.Batch) error {
 	moved := tx.Exec(`
 		UPDATE counter
-		SET revision = @to, tag = @tag, writes = writes + 1, batch = CASE WHEN @to > @from THEN @tag ELSE batch END
-		WHERE revision = @from AND epoch = @epoch AND term = @term`,
-		sql.Named("from", b.From), sql.Named("to", b.To), sql.Named("tag", b.Tag),
-		sql.Named("epoch", b.Epoch), sql.Named("term", b.Term))
+		SET revision = ?, tag = ?, writes = writes + 1, batch = CASE WHEN ? THEN ? ELSE batch END
+		WHERE revision = ? AND epoch = ? AND term = ?`,
+		b.To, b.Tag, b.To > b.From, b.Tag, b.From, b.Epoch, b.Term)
 	if moved.Error != nil {
 		return moved.Error
 	}

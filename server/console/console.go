@@ -42,7 +42,6 @@ type asset struct {
 // embedded compressed bytes to clients that accept gzip, and supports If-None-Match. The page expects the API at
 // ../graphql.
 func Handler() http.Handler {
-	files := loaded()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		setPolicy(w.Header(), editorPolicy)
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
@@ -51,7 +50,7 @@ func Handler() http.Handler {
 			return
 		}
 		name := cmp.Or(strings.TrimPrefix(r.URL.Path, "/"), "index.html")
-		file, ok := files[name]
+		file, ok := loaded()[name]
 		if !ok || name == consolePage {
 			http.Error(w, "the console has no such file: its page is index.html", http.StatusNotFound)
 			return
@@ -65,7 +64,6 @@ const consolePage = "console.html"
 // Page serves the console to browsers, and passes requests that do not ask for HTML to other. The page expects the API
 // at graphql, and Handler at both console/ and playground/.
 func Page(other http.Handler) http.Handler {
-	page := loaded()[consolePage]
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Add("Vary", "Accept")
 		if !slices.ContainsFunc(members(r.Header.Values("Accept")), isHTML) {
@@ -73,7 +71,7 @@ func Page(other http.Handler) http.Handler {
 			return
 		}
 		setPolicy(w.Header(), consolePolicy)
-		page.serve(w, r)
+		loaded()[consolePage].serve(w, r)
 	})
 }
 
@@ -84,6 +82,7 @@ func isHTML(member string) bool {
 	return err == nil && kind == "text/html" && (noWeight != nil || q > 0)
 }
 
+// loaded reads the files at the first request: they take 3 MB.
 var loaded = sync.OnceValue(load)
 
 // load reads the embedded files. It panics on an error, which only a broken build can cause.

@@ -1,0 +1,188 @@
+package registry_test
+
+import (
+	"fmt"
+	"maps"
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/registry/store"
+)
+
+// addEntries gives a crowd services of ten entries, one for each node.
+func addEntries(t testing.TB, dir string, nodes int) {
+	st, err := store.Open(t.Context(), store.Options{Dir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer st.Close()
+	s, err := st.Load(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := &muster.Batch{Epoch: s.Epoch, Term: s.Term, From: s.Head.Revision, To: s.Head.Revision, Tag: "fedcba9876543210"}
+	for k := range nodes * 10 {
+		b.To++
+		e := &muster.Entry{
+			Registration: grownEntry(fmt.Sprint("service", k/10), k).Registration(), Own: true, Origin: s.ClusterUID,
+			Owners: []string{muster.ManualOwner}, Status: muster.EntryRegistered, Revision: b.To,
+		}
+		e.Key, e.Annotations = muster.OwnEntryKey(&e.Registration), muster.Map{}
+		b.Entries = append(b.Entries, e)
+		b.Changes = append(b.Changes, &muster.Change{
+			Revision: b.To, At: s.Nodes[0].RegisteredAt, Kind: muster.KindRegistration, ObjectID: e.ObjectID(), Entry: e,
+		})
+	}
+	if err := st.Commit(t.Context(), b); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func grownEntry(service string, k int) *muster.RegisterInput {
+	return &muster.RegisterInput{
+		Cluster: "prod", Protocol: "http", Service: service, Address: fmt.Sprintf("10.%d.%d.%d", k>>16, k>>8&255, k&255),
+	}
+}
+
+// grown opens a cluster of so many nodes, each with an instance and ten entries. It returns its frequent operations.
+func grown(t testing.TB, nodes int, s setup) (*world, map[string]func() error) {
+	s.dir, s.feed, s.opts = t.TempDir(), &feed{forgets: true}, bigNetwork()
+	s.opts.SweepInterval, s.opts.FlushInterval = time.Hour, time.Hour // their cost is that of the time that passes
+	crowd(t, s.dir, nodes, nodes)
+	addEntries(t, s.dir, nodes)
+	w := open(t, s)
+	n, i, k := w.Node("node-1"), w.Instance("i-2"), 0
+	next := func() int { k++; return k }
+	report := func() error {
+		sequence, epoch := int64(next()), w.ServerInfo().Epoch
+		_, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{
+			UID: n.UID, Incarnation: 1, Sequence: sequence, Epoch: epoch,
+			Instances: []muster.InstanceReportInput{{Machine: i.Machine, Epoch: epoch, ID: i.ID, Generation: 1, Status: muster.Running, PID: new(int(sequence))}},
+		})
+		return err
+	}
+	if err := report(); err != nil {
+		t.Fatal(err)
+	}
+	return w, map[string]func() error{
+		"heartbeat": func() error {
+			_, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: 1, Usage: &muster.UsageInput{}})
+			return err
+		},
+		"assignments": func() error { _, err := w.Assignments(ctx, n.UID, 1); return err },
+		"lookUp": func() error {
+			found, err := w.Registrations(muster.RegistrationFilter{Service: fmt.Sprint("service", next()%100)}, false)
+			if err == nil && len(found.Entries) != 10 {
+				err = fmt.Errorf("%d entries", len(found.Entries))
+			}
+			return err
+		},
+		"registerAndDeregister": func() error {
+			in := grownEntry("new", next())
+			_, _, err := w.Register(ctx, *in)
+			if err == nil {
+				_, _, err = w.Deregister(ctx, muster.DeregisterInput{Cluster: in.Cluster, Protocol: in.Protocol, Service: in.Service, Address: in.Address})
+			}
+			return err
+		},
+		"report": report,
+		"launchAndTerminate": func() error {
+			launched, _, err := w.LaunchInstance(ctx, launch(muster.Nano))
+			if err == nil {
+				_, _, err = w.TerminateInstance(ctx, launched.ID)
+			}
+			return err
+		},
+		"registerNode": func() error {
+			_, err := w.RegisterNode(ctx, nodeInput(fmt.Sprint("new-", next()), 4, 4096))
+			return err
+		},
+		"pageOfNodes": func() error { _, err := w.Nodes(nil, muster.PageInput{}); return err },
+	}
+}
+
+// costs returns the rows that each operation reads and its allocations, with the background work that it causes.
+func costs(t *testing.T, nodes int) map[string]int64 {
+	const times = 20
+	all := map[string]int64{}
+	synctest.Test(t, func(t *testing.T) {
+		var rows atomic.Int64
+		w, operations := grown(t, nodes, setup{opened: func(r *registry.Registry) { registry.CountRows(r, &rows) }})
+		defer w.stop()
+		for _, name := range slices.Sorted(maps.Keys(operations)) {
+			repeat := func(n int) {
+				for range n {
+					if err := operations[name](); err != nil {
+						t.Fatal(name, err)
+					}
+					time.Sleep(50 * time.Millisecond)
+					synctest.Wait()
+				}
+			}
+			repeat(2)
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			read := rows.Load()
+			repeat(times)
+			runtime.ReadMemStats(&after)
+			all[name+" rows"], all[name+" allocations"] = (rows.Load()-read)/times, int64(after.Mallocs-before.Mallocs)/times
+		}
+	})
+	return all
+}
+
+func TestGrowth_NoOperationCostsMoreInALargeCluster(t *testing.T) {
+	small, large := costs(t, 100), costs(t, 10_000)
+	for _, name := range slices.Sorted(maps.Keys(small)) {
+		if t.Logf("%s: %d among 100 nodes, %d among 10,000", name, small[name], large[name]); large[name]*2 > small[name]*3 {
+			t.Errorf("%s has grown by more than 1.5 times", name)
+		}
+	}
+}
+
+// BenchmarkGrowth times each operation in three sizes of cluster.
+func BenchmarkGrowth(b *testing.B) {
+	for _, nodes := range []int{100, 1000, 10_000} {
+		w, operations := grown(b, nodes, setup{})
+		time.Sleep(2 * time.Second) // for the first publication of all entries
+		for _, name := range slices.Sorted(maps.Keys(operations)) {
+			b.Run(fmt.Sprint(name, "/", nodes), func(b *testing.B) {
+				for b.Loop() {
+					if err := operations[name](); err != nil {
+						b.Fatal(err)
+					}
+				}
+			})
+		}
+		w.stop()
+	}
+}
+
+func TestGrowth_AHeartbeatDoesNotVisitInstances(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var rows atomic.Int64
+		w := open(t, setup{opened: func(r *registry.Registry) { registry.CountRows(r, &rows) }})
+		defer w.stop()
+		n := w.join(t, "n1", 64, 65536)
+		read := func() int64 {
+			synctest.Wait()
+			before := rows.Load()
+			w.beat(t, n)
+			return rows.Load() - before
+		}
+		read()
+		empty := read()
+		for range 50 {
+			w.launch(t, launch(muster.Nano))
+		}
+		if full := read(); full != empty {
+			t.Errorf("a heartbeat reads %d rows on an empty node, and %d with 50 instances", empty, full)
+		}
+	})
+}

@@ -45,6 +45,11 @@ func (c *Client) registerNode(ctx context.Context, input muster.RegisterNodeInpu
 // Heartbeat reports that a node is alive. UNKNOWN_NODE means that the node has to register again. Older servers that do
 // not support conditions of nodes get the heartbeat without them.
 func (c *Client) Heartbeat(ctx context.Context, input muster.HeartbeatInput) (*muster.Beat, error) {
+	if socket, open := c.beatSockets.Load(input.UID); open && !input.Stopping {
+		if beat := socket.(*beatSocket).heartbeat(ctx, input); beat != nil {
+			return beat, nil
+		}
+	}
 	beat, err := c.heartbeat(ctx, input)
 	if input.Conditions != nil && lacksField(err) {
 		input.Conditions = nil

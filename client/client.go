@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -50,6 +51,8 @@ type Client struct {
 	api      graphql.Client
 
 	documents documents
+
+	beatSockets sync.Map // of *beatSocket, by the uid of their node
 }
 
 // New returns a client without connecting. It returns INVALID for an invalid URL.

@@ -87,7 +87,7 @@ func (l *logReader) connection(ctx context.Context) error {
 	} else if l.options.Tail != nil {
 		variables["tail"] = *l.options.Tail
 	}
-	return pull(ctx, l.client, operation{l.name, l.document, variables}, func(piece *muster.LogPiece) error {
+	return pull(ctx, l.client, operation{l.name, l.document, variables, ""}, func(piece *muster.LogPiece) error {
 		if err := l.each(*piece); err != nil {
 			return &callbackError{err}
 		}
@@ -100,6 +100,7 @@ func (l *logReader) connection(ctx context.Context) error {
 type operation struct {
 	name, document string
 	variables      map[string]any
+	beatsOf        muster.NodeUID // whose heartbeats its connection carries; empty: none
 }
 
 // pull subscribes on a separate connection and calls each for every result. It returns nil when the subscription is
@@ -110,6 +111,9 @@ func pull[T any](ctx context.Context, c *Client, what operation, each func(*T) e
 		return err
 	}
 	defer s.close()
+	if what.beatsOf != "" {
+		defer c.carryBeats(what.beatsOf, s)()
+	}
 	if err := s.subscribe(what.name, what.document, what.variables); err != nil {
 		return err
 	}
@@ -128,10 +132,11 @@ func pull[T any](ctx context.Context, c *Client, what operation, each func(*T) e
 }
 
 // AgentRequests passes the server's requests for a node's agent to each, over one connection. It returns UNAVAILABLE if
-// the connection fails, and UNKNOWN_NODE if the node has to register again.
+// the connection fails, and UNKNOWN_NODE if the node has to register again. Meanwhile Heartbeat uses that connection.
 func (c *Client) AgentRequests(ctx context.Context, uid muster.NodeUID, incarnation int64, each func(muster.AgentRequest)) error {
 	variables := map[string]any{"uid": uid, "incarnation": incarnation}
-	err := pull(ctx, c, operation{"AgentRequests", operations.AgentRequests_Operation, variables}, func(request *muster.AgentRequest) error {
+	what := operation{"AgentRequests", operations.AgentRequests_Operation, variables, uid}
+	err := pull(ctx, c, what, func(request *muster.AgentRequest) error {
 		each(*request)
 		return nil
 	})

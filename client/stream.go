@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -22,7 +23,7 @@ import (
 
 const (
 	subprotocol = "graphql-transport-ws"
-	// streamID is the id of the only operation on a connection.
+	// streamID is the id of the only subscription on a connection.
 	streamID = "1"
 	// silence is the maximum time without any message. The server sends a ping every 20 s.
 	silence = 50 * time.Second
@@ -34,7 +35,7 @@ const (
 	maxMessage = 4 << 20
 )
 
-// stream is one connection of a watch. It is used by one goroutine.
+// stream is one connection of a watch. One goroutine reads it; any may write.
 type stream struct {
 	client *Client
 	conn   *websocket.Conn
@@ -43,6 +44,9 @@ type stream struct {
 	paused time.Time   // end of the last long pause between reads; zero: none
 
 	subscribed subscribed
+	other      func(message) // receives the messages of other operations; nil: there are none
+	writing    sync.Mutex
+	closed     chan struct{}
 }
 
 // subscribed is a subscription that was sent.
@@ -65,7 +69,7 @@ func (c *Client) open(ctx context.Context) (*stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &stream{client: c, conn: conn, took: time.Now()}
+	s := &stream{client: c, conn: conn, took: time.Now(), closed: make(chan struct{})}
 	conn.SetReadLimit(maxMessage)
 	_ = conn.SetReadDeadline(time.Now().Add(c.options.Timeout)) // for the acknowledgement
 	// The end of ctx unblocks the reader with a deadline instead of closing the connection, so that a closing handshake
@@ -219,6 +223,8 @@ func next[T any](ctx context.Context, s *stream) (*T, error) {
 		}
 		switch {
 		case m.Type == "pong":
+		case m.ID != streamID && s.other != nil:
+			s.other(m)
 		case m.ID != streamID:
 			return nil, s.foreign(m)
 		case m.Type == "next":
@@ -315,6 +321,8 @@ func (s *stream) receive() (kind int, text []byte, err error) {
 }
 
 func (s *stream) write(m message) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
 	_ = s.conn.SetWriteDeadline(time.Now().Add(writeWait)) // fails only if the write fails too
 	if err := s.conn.WriteJSON(m); err != nil {
 		return &lostError{s.client.unreachable(err)}
@@ -330,6 +338,7 @@ func (s *stream) foreign(m message) error {
 // close sends a close message if the connection still works, and releases all resources.
 func (s *stream) close() {
 	s.stop()
+	close(s.closed)
 	goodbye := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
 	_ = s.conn.WriteControl(websocket.CloseMessage, goodbye, time.Now().Add(time.Second))
 	_ = s.conn.Close()

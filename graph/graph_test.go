@@ -33,12 +33,18 @@ func (deafAgents) Identify(context.Context, *muster.Node) (muster.NodeUID, int64
 
 // api is the whole API on a real registry.
 type api struct {
-	http.Handler
+	*transport.Handler
 	registry *registry.Registry
 	store    *store.Store
 }
 
-func newAPI(t *testing.T) *api {
+func newAPI(t *testing.T) *api { return newAPIWith(t, true, transport.Options{}) }
+
+func authenticateAs(p *muster.Principal) func(context.Context, *http.Request, map[string]any) (muster.Principal, error) {
+	return func(context.Context, *http.Request, map[string]any) (muster.Principal, error) { return *p, nil }
+}
+
+func newAPIWith(t *testing.T, shortcuts bool, options transport.Options) *api {
 	t.Helper()
 	st, err := store.Open(t.Context(), store.Options{Dir: t.TempDir()})
 	if err != nil {
@@ -55,7 +61,11 @@ func newAPI(t *testing.T) *api {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- r.Run(ctx) }()
-	h := transport.New(graph.NewSchema(r), hub, transport.Options{AroundResponses: []graphql.ResponseMiddleware{graph.Loaders(r)}})
+	options.AroundResponses = []graphql.ResponseMiddleware{graph.Loaders(r)}
+	if shortcuts {
+		options.Shortcuts = graph.Shortcuts(r)
+	}
+	h := transport.New(graph.NewSchema(r), hub, options)
 	a := &api{h, r, st}
 	t.Cleanup(func() {
 		_ = h.Shutdown(context.Background())

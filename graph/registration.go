@@ -5,6 +5,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/graph/transport"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -20,6 +21,9 @@ func (r *subscriptionResolver) RegistrationChanges(
 }
 
 func (r *mutationResolver) Register(ctx context.Context, input muster.RegisterInput) (*generated.RegisterPayload, error) {
+	if err := transport.Outcome(ctx); err != nil {
+		return nil, err
+	}
 	e, revision, err := r.registry.Register(ctx, input)
 	if err != nil {
 		return nil, err
@@ -49,10 +53,14 @@ func (r *mutationResolver) VerifyFeed(ctx context.Context, input generated.Verif
 
 // TTL returns an empty string if the entry has no TTL.
 func (r *registrationResolver) TTL(_ context.Context, e *muster.Entry) (string, error) {
+	return ttlText(e), nil
+}
+
+func ttlText(e *muster.Entry) string {
 	if e.TTL == nil {
-		return "", nil
+		return ""
 	}
-	return muster.FormatRegistrationTTL(*e.TTL), nil
+	return muster.FormatRegistrationTTL(*e.TTL)
 }
 
 func (r *registrationResolver) Stale(_ context.Context, e *muster.Entry) (bool, error) {

@@ -18,6 +18,7 @@ func (s *Server) graphql() *transport.Handler {
 		Admitted:        s.registry.Admitted,
 		Origins:         s.options.AllowedOrigins,
 		AroundResponses: []graphql.ResponseMiddleware{graph.Loaders(s.registry)},
+		Shortcuts:       graph.Shortcuts(s.registry),
 		Limits:          s.options.Limits,
 		OperationTime:   s.options.OperationTime,
 		Ping:            s.options.ping(),

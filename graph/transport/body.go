@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/99designs/gqlgen/graphql"
@@ -13,11 +14,19 @@ import (
 
 // body is a request body or a message. A large one holds a token until release, which limits their number.
 type body struct {
-	bytes []byte
-	token chan struct{} // nil: no token
+	bytes  []byte
+	token  chan struct{} // nil: no token
+	buffer *bytes.Buffer // has the bytes of a small body, and returns to the pool
+	pool   *sync.Pool
 }
 
+// release ends the use of the bytes.
 func (b *body) release() {
+	if b.buffer != nil && b.buffer.Cap() <= keptFrame {
+		b.buffer.Reset()
+		b.pool.Put(b.buffer)
+	}
+	b.buffer = nil
 	if b.token != nil {
 		<-b.token
 		b.token = nil
@@ -34,19 +43,16 @@ var (
 // which bounds the memory of large bodies. It calls hurry while it holds the token, to set a deadline for the client.
 func (h *Handler) readBody(ctx context.Context, r io.Reader, hurry func()) (body, error) {
 	limits := h.options.Limits
-	var buffer bytes.Buffer
-	if n, err := io.CopyN(&buffer, r, limits.Body+1); err != nil || n <= limits.Body {
-		if errors.Is(err, io.EOF) {
-			err = nil
-		}
-		return body{bytes: buffer.Bytes()}, err
+	buffer := h.buffers.Get().(*bytes.Buffer)
+	if n, err := buffer.ReadFrom(io.LimitReader(r, limits.Body+1)); err != nil || n <= limits.Body {
+		return body{bytes: buffer.Bytes(), buffer: buffer, pool: &h.buffers}, err
 	}
 	b, err := h.largeBody(ctx)
 	if err != nil {
 		return body{}, err
 	}
 	hurry()
-	n, err := io.CopyN(&buffer, r, limits.AgentBody-limits.Body)
+	n, err := io.CopyN(buffer, r, limits.AgentBody-limits.Body)
 	if errors.Is(err, io.EOF) {
 		err = nil
 	} else if err == nil && limits.Body+1+n > limits.AgentBody {

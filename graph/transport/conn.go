@@ -30,13 +30,15 @@ type conn struct {
 	cancel  context.CancelFunc
 
 	principal    muster.Principal // written once, before any operation
+	asCaller     context.Context  // of the connection, with the principal
 	expiry       *time.Timer      // expiry of the principal; nil: never
 	acknowledged bool
 	hurried      bool // the reader is in the middle of a large message
 
 	control chan message
-	wake    chan struct{} // a subscription has ended
-	leave   chan struct{} // the server is shutting down
+	wake    chan struct{} // the writer has something else to do
+	leaving atomic.Bool   // the server is shutting down
+	writer  *writer
 	tasks   sync.WaitGroup
 
 	mu         sync.Mutex
@@ -55,20 +57,20 @@ type operation struct {
 // newConn creates a connection and its context, which outlives the HTTP request.
 func newConn(h *Handler, ws *websocket.Conn, raw *steadyConn, r *http.Request) (*conn, context.Context) {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &conn{
+	c := &conn{
 		h: h, ws: ws, raw: raw, request: r, cancel: cancel,
 		control:    make(chan message, controlQueue),
 		wake:       make(chan struct{}, 1),
-		leave:      make(chan struct{}, 1),
 		operations: map[string]*operation{},
-	}, ctx
+	}
+	c.writer = &writer{c: c, caught: make(chan error, 1)}
+	return c, ctx
 }
 
 // serve runs the connection until it ends, and releases its resources.
 func (c *conn) serve(ctx context.Context) {
 	defer c.cancel()
-	w := newWriter(c)
-	c.tasks.Go(func() { w.run(ctx) })
+	c.tasks.Go(func() { c.writer.run(ctx) })
 	c.read(ctx)
 	c.cancel()
 	if c.expiry != nil {
@@ -77,7 +79,7 @@ func (c *conn) serve(ctx context.Context) {
 	c.linger()
 	_ = c.raw.Close()
 	c.tasks.Wait()
-	w.release()
+	c.writer.release()
 }
 
 // close closes the connection with a code and a reason. Only the first call has an effect.
@@ -103,8 +105,14 @@ func (c *conn) beginClose() bool {
 
 // farewell asks the writer to close the connection because of the shutdown.
 func (c *conn) farewell() {
+	c.leaving.Store(true)
+	c.poke()
+}
+
+// poke wakes the writer.
+func (c *conn) poke() {
 	select {
-	case c.leave <- struct{}{}:
+	case c.wake <- struct{}{}:
 	default:
 	}
 }
@@ -167,6 +175,13 @@ func (c *conn) begin(ctx context.Context, id string) (_ context.Context, op *ope
 	return ctx, op, false, false
 }
 
+// hasRoomFor reports whether begin would accept an id.
+func (c *conn) hasRoomFor(id string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.operations[id] == nil && len(c.operations) < c.h.options.Limits.Operations && !c.closing
+}
+
 // end removes an operation and reports whether it was still registered. Only then may its last message be sent.
 func (c *conn) end(op *operation) bool {
 	c.mu.Lock()
@@ -185,22 +200,21 @@ func (c *conn) stop(id string) {
 	c.mu.Lock()
 	op := c.operations[id]
 	c.mu.Unlock()
-	if op == nil || !c.end(op) {
-		return
-	}
-	select {
-	case c.wake <- struct{}{}:
-	default:
+	if op != nil && c.end(op) {
+		c.poke()
 	}
 }
 
 // tell queues a message for the writer and blocks while the queue is full. It returns false after the connection has
 // ended.
 func (c *conn) tell(ctx context.Context, m message) bool {
+	c.writer.queued.Add(1)
 	select {
 	case c.control <- m:
+		c.poke()
 		return true
 	case <-ctx.Done():
+		c.writer.queued.Add(-1)
 		return false
 	}
 }

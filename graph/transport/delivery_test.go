@@ -353,3 +353,17 @@ func openFiles(t *testing.T) int {
 	}
 	return len(entries)
 }
+
+func TestDelivery_AChangeWakesOnlyItsWatchers(t *testing.T) {
+	a := newAudience(t, 20)
+	before := a.f.handler.Stats().WakeUps
+	for range 50 {
+		a.f.changeCluster(1)
+		time.Sleep(time.Millisecond)
+	}
+	a.hear()
+	if n := a.f.handler.Stats().WakeUps - before; n > 2*20 {
+		t.Errorf("50 changes that nobody watches and one that 20 connections watch caused %d wake-ups", n)
+	}
+	within(t, 20*time.Second, "a wake-up is counted", func() bool { return a.f.handler.Stats().WakeUps > before })
+}

@@ -41,9 +41,11 @@ const payloadOverhead = 256
 type groups struct {
 	h *Handler
 
-	mu    sync.Mutex
-	byKey map[groupKey]*group
-	next  uint64
+	mu      sync.Mutex
+	byKey   map[groupKey]*group
+	next    uint64
+	watched []*group      // see dispatch
+	stop    chan struct{} // ends dispatch
 }
 
 // group is one execution of a subscription, shared by its members.
@@ -63,6 +65,9 @@ type group struct {
 	mu      sync.Mutex // serializes events
 	respond func() *graphql.Response
 	broken  bool
+
+	listening sync.Mutex
+	listeners map[*member]*conn
 }
 
 // member is a subscription of a client in a group.
@@ -158,6 +163,7 @@ func (g *groups) enter(ctx context.Context, operation *graphql.OperationContext)
 // leave removes the member. The group ends with its last member.
 func (m *member) leave() {
 	m.left.Do(func() {
+		m.stopListening()
 		m.group.h.count.streams.Add(-1)
 		m.group.h.groups.exit(m.group)
 	})
@@ -168,6 +174,7 @@ func (g *groups) exit(shared *group) {
 	defer g.mu.Unlock()
 	if shared.members--; shared.members == 0 {
 		g.forgetLocked(shared)
+		g.unwatchLocked(shared)
 		shared.cancel()
 	}
 }
@@ -262,6 +269,7 @@ func (g *group) start(from context.Context, operation *graphql.OperationContext)
 		return
 	}
 	g.scan, g.stale = g.h.hub.Scan(spec), spec.Stale
+	g.h.groups.watch(g)
 	g.respond = func() *graphql.Response {
 		timed, cancel := context.WithTimeout(ctx, g.h.options.OperationTime)
 		defer cancel()

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -24,6 +25,9 @@ type Handler struct {
 	hub       *watch.Hub
 	documents documents
 	payloads  *cache[payloadKey, []byte]
+	shortcuts *cache[string, *Shortcut]
+	scratches sync.Pool // of *scratch
+	buffers   sync.Pool // of *bytes.Buffer, for bodies
 	groups    *groups
 	guard     *guard
 	crossSite *http.CrossOriginProtection
@@ -37,7 +41,7 @@ type Handler struct {
 	open       int // includes connections that are being upgraded
 	conns      map[*conn]struct{}
 	principals map[string]int // number of connections of each principal
-	running    sync.WaitGroup // one for each connection
+	running    sync.WaitGroup // one for each connection, and one for groups.dispatch
 }
 
 // New creates a Handler that executes es and reads events from hub. It panics if an origin in the options is invalid.
@@ -49,6 +53,9 @@ func New(es graphql.ExecutableSchema, hub *watch.Hub, options Options) *Handler 
 		hub:        hub,
 		documents:  documents{newCache[string, *ast.QueryDocument](options.DocumentCache)},
 		payloads:   newCache[payloadKey, []byte](options.PayloadCache),
+		shortcuts:  newCache[string, *Shortcut](maxShortcuts),
+		scratches:  sync.Pool{New: func() any { return new(scratch) }},
+		buffers:    sync.Pool{New: func() any { return new(bytes.Buffer) }},
 		crossSite:  http.NewCrossOriginProtection(),
 		originKey:  []byte(rand.Text()),
 		bodies:     make(chan struct{}, options.Limits.AgentBodies),

@@ -24,6 +24,8 @@ type exchange struct {
 	w         http.ResponseWriter
 	r         *http.Request
 	mediaType string
+	caller    muster.Principal
+	tried     attempt
 }
 
 func (h *Handler) serveHTTP(w http.ResponseWriter, r *http.Request) {
@@ -67,6 +69,7 @@ func (h *Handler) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h.issueOriginToken(w, r)
+	x.caller = principal
 	params, size, release, ok := x.read()
 	if !ok {
 		return
@@ -74,10 +77,10 @@ func (h *Handler) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	defer release()
 	ctx, cancel := context.WithTimeout(muster.WithPrincipal(r.Context(), principal), h.options.OperationTime)
 	defer cancel()
-	x.execute(graphql.StartOperationTrace(ctx), params, size)
+	x.execute(graphql.StartOperationTrace(x.tried.in(ctx)), params, size)
 }
 
-// read reads the parameters from the query string or the body.
+// read reads the parameters from the query string or the body. It returns false if it has responded.
 func (x *exchange) read() (params graphql.RawParams, size int, release func(), ok bool) {
 	if x.r.Method == http.MethodGet {
 		params, err := queryParams(x.r.URL.RawQuery)
@@ -87,8 +90,7 @@ func (x *exchange) read() (params graphql.RawParams, size int, release func(), o
 		}
 		return x.complete(params, len(x.r.URL.RawQuery), func() {})
 	}
-	kind, parameters, err := mime.ParseMediaType(x.r.Header.Get("Content-Type"))
-	if charset := parameters["charset"]; err != nil || kind != "application/json" || charset != "" && !strings.EqualFold(charset, "utf-8") {
+	if !isJSON(x.r.Header.Get("Content-Type")) {
 		x.refuseStatus(http.StatusUnsupportedMediaType,
 			muster.Errorf(muster.Invalid, "send the request as application/json in UTF-8"))
 		return params, 0, nil, false
@@ -102,12 +104,26 @@ func (x *exchange) read() (params graphql.RawParams, size int, release func(), o
 		x.refuseUnread(err)
 		return params, 0, nil, false
 	}
+	var answered bool
+	if x.tried, answered = x.shortcut(x.caller, b.bytes); answered {
+		b.release()
+		return params, 0, nil, false
+	}
 	if params, err = parseParams(b.bytes); err != nil {
 		b.release()
 		x.refuse(muster.Errorf(muster.Invalid, "the body is not one GraphQL request; send a JSON object such as {\"query\": \"{ serverInfo { version } }\"}"))
 		return params, 0, nil, false
 	}
 	return x.complete(params, len(b.bytes), b.release)
+}
+
+func isJSON(contentType string) bool {
+	if contentType == typeJSON {
+		return true
+	}
+	kind, parameters, err := mime.ParseMediaType(contentType)
+	charset := parameters["charset"]
+	return err == nil && kind == typeJSON && (charset == "" || strings.EqualFold(charset, "utf-8"))
 }
 
 func (x *exchange) complete(params graphql.RawParams, size int, release func()) (graphql.RawParams, int, func(), bool) {
@@ -172,6 +188,7 @@ func (x *exchange) execute(ctx context.Context, params graphql.RawParams, size i
 			muster.Errorf(muster.Invalid, "a subscription needs WebSocket with the subprotocol %s", subprotocol)))
 		return
 	}
+	x.h.learn(x.tried.key, operation)
 	x.h.count.operations.Add(1)
 	respond, ctx := x.h.exec.DispatchOperation(ctx, operation)
 	response := respond(ctx)

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"context"
 
 	"github.com/99designs/gqlgen/graphql"
@@ -11,8 +12,8 @@ import (
 )
 
 // execute executes a query or mutation, or starts a subscription.
-func (c *conn) execute(ctx context.Context, op *operation, params graphql.RawParams, size int) {
-	ctx = graphql.StartOperationTrace(muster.WithPrincipal(ctx, c.principal))
+func (c *conn) execute(ctx context.Context, op *operation, params graphql.RawParams, size int, tried attempt) {
+	ctx = graphql.StartOperationTrace(muster.WithPrincipal(tried.in(ctx), c.principal))
 	defer func() {
 		if v := recover(); v != nil {
 			c.fail(ctx, op, c.h.failure(ctx, recovered(ctx, v)))
@@ -35,12 +36,13 @@ func (c *conn) execute(ctx context.Context, op *operation, params graphql.RawPar
 		}
 		return
 	}
+	c.h.learn(tried.key, operation)
 	c.h.count.operations.Add(1)
 	timed, cancel := context.WithTimeout(ctx, c.h.options.OperationTime)
 	defer cancel()
 	respond, timed := c.h.exec.DispatchOperation(timed, operation)
 	if response := respond(timed); response != nil {
-		c.tell(ctx, message{op: op, kind: result, body: encode(response)})
+		c.finish(ctx, op, encode(response))
 	} else {
 		c.fail(ctx, op, c.h.failure(ctx, timed.Err()))
 	}
@@ -56,6 +58,7 @@ func (c *conn) follow(ctx context.Context, op *operation, operation *graphql.Ope
 		return
 	}
 	m.op = op
+	m.listen(c)
 	if !c.tell(ctx, message{op: op, kind: joined, member: m}) {
 		m.leave()
 	}
@@ -63,4 +66,30 @@ func (c *conn) follow(ctx context.Context, op *operation, operation *graphql.Ope
 
 func (c *conn) fail(ctx context.Context, op *operation, errs gqlerror.List) {
 	c.tell(ctx, message{op: op, kind: failure, body: encodeJSON(errs)})
+}
+
+// finish sends the result of an operation. It writes it itself if the socket is free.
+func (c *conn) finish(ctx context.Context, op *operation, body []byte) {
+	m := message{op: op, kind: result, body: body}
+	if !c.writer.tryLock() {
+		c.tell(ctx, m)
+		return
+	}
+	defer c.writer.mu.Unlock()
+	if err := c.writer.handle(m); err != nil {
+		c.writer.abort(err)
+	}
+}
+
+// answer sends the two messages of an operation that was never registered. It does not keep them.
+func (c *conn) answer(ctx context.Context, next, complete []byte) {
+	if !c.writer.tryLock() {
+		c.tell(ctx, message{body: bytes.Clone(next)})
+		c.tell(ctx, message{body: bytes.Clone(complete)})
+		return
+	}
+	defer c.writer.mu.Unlock()
+	if err := c.writer.writeBoth(next, complete); err != nil {
+		c.writer.abort(err)
+	}
 }

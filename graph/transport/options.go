@@ -26,6 +26,10 @@ type Options struct {
 	AroundOperations []graphql.OperationMiddleware
 	AroundResponses  []graphql.ResponseMiddleware // run for each response and each event, for data loaders
 
+	// Shortcuts returns the Shortcut for all requests with the document and the name of an operation, or nil. It must
+	// not look at the variables. No middleware runs for what a Shortcut answers. Default: there are none.
+	Shortcuts func(*graphql.OperationContext) *Shortcut
+
 	Limits Limits
 
 	OperationTime time.Duration // timeout of an operation or of one event of a subscription; default: 30 s

@@ -31,11 +31,15 @@ const (
 	keyExpired = "the access key has expired: use a valid key"
 )
 
+const invalidSubscribe = "Invalid message: subscribe needs an id of at most 128 bytes and a payload with a query"
+
 // incoming is a message from the client.
 type incoming struct {
 	ID      *string         `json:"id"`
 	Type    string          `json:"type"`
 	Payload json.RawMessage `json:"payload"`
+
+	tried attempt
 }
 
 // read handles messages of the client until the connection ends.
@@ -98,6 +102,13 @@ func timedOut(err error) bool {
 // receive handles one message. It returns false if the connection has ended.
 func (c *conn) receive(ctx context.Context, kind int, b body) bool {
 	var m incoming
+	if kind == websocket.TextMessage {
+		var handled bool
+		if m.tried, handled = c.shortcut(ctx, b.bytes); handled {
+			b.release()
+			return true
+		}
+	}
 	if kind != websocket.TextMessage || json.Unmarshal(b.bytes, &m) != nil {
 		b.release()
 		c.close(closeBadRequest, "Invalid message: send JSON objects as text")
@@ -165,6 +176,7 @@ func (c *conn) initialise(ctx context.Context, payload json.RawMessage) bool {
 	if !principal.Expires.IsZero() {
 		c.expiry = time.AfterFunc(time.Until(principal.Expires), func() { c.close(closeForbidden, keyExpired) })
 	}
+	c.asCaller = muster.WithPrincipal(ctx, principal)
 	c.ws.SetReadLimit(c.h.options.Limits.AgentBody)
 	return c.tell(ctx, acknowledgement())
 }
@@ -179,8 +191,7 @@ func (c *conn) subscribe(ctx context.Context, m incoming, b body) bool {
 	params, err := parseParams(m.Payload)
 	if err != nil || params.Query == "" || m.ID == nil || *m.ID == "" || len(*m.ID) > maxIDBytes {
 		b.release()
-		c.close(closeBadRequest,
-			"Invalid message: subscribe needs an id of at most 128 bytes and a payload with a query")
+		c.close(closeBadRequest, invalidSubscribe)
 		return false
 	}
 	opCtx, op, live, full := c.begin(ctx, *m.ID)
@@ -196,9 +207,13 @@ func (c *conn) subscribe(ctx context.Context, m incoming, b body) bool {
 			c.h.options.Limits.Operations)
 		return c.tell(ctx, failed(encodeJSON(*m.ID), c.h.failure(ctx, e)))
 	}
+	size := len(b.bytes)
+	if b.token == nil { // a large body counts until its operation has ended
+		b.release()
+	}
 	c.tasks.Go(func() {
 		defer b.release()
-		c.execute(opCtx, op, params, len(b.bytes))
+		c.execute(opCtx, op, params, size, m.tried)
 	})
 	return true
 }

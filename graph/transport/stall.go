@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -20,7 +21,14 @@ const chunk = 4 << 10
 type steadyConn struct {
 	net.Conn
 	stall time.Duration
+
+	// holdText makes Write keep the next text frame, and send it with the following write.
+	holdText atomic.Bool
+	held     []byte // gorilla/websocket writes one frame at a time
 }
+
+// wholeText is the first byte of a frame with a whole text message.
+const wholeText = 0x81
 
 // SetWriteDeadline does nothing.
 func (c *steadyConn) SetWriteDeadline(time.Time) error { return nil }
@@ -29,7 +37,21 @@ func (c *steadyConn) SetWriteDeadline(time.Time) error { return nil }
 func (c *steadyConn) SetDeadline(t time.Time) error { return c.SetReadDeadline(t) }
 
 // Write writes b in chunks, each with a new deadline.
-func (c *steadyConn) Write(b []byte) (written int, err error) {
+func (c *steadyConn) Write(b []byte) (int, error) {
+	if len(b) > 0 && b[0] == wholeText && c.holdText.Swap(false) {
+		c.held = append(make([]byte, 0, len(b)+len(`{"id":"","type":"complete"}`)+64), b...)
+		return len(b), nil
+	}
+	if c.held == nil {
+		return c.write(b)
+	}
+	before, both := len(c.held), append(c.held, b...)
+	c.held = nil
+	n, err := c.write(both)
+	return max(n-before, 0), err
+}
+
+func (c *steadyConn) write(b []byte) (written int, err error) {
 	for written < len(b) {
 		part := b[written:min(len(b), written+chunk)]
 		if err := c.Conn.SetWriteDeadline(time.Now().Add(c.stall)); err != nil {

@@ -5,6 +5,8 @@ import "sync/atomic"
 // Stats has counters since the creation of a Handler, and current values.
 type Stats struct {
 	Operations int64 // executed queries and mutations
+	Shortcuts  int64 // those of them that a Shortcut has answered
+	WakeUps    int64 // times that a change has woken a connection
 	Executions int64 // events resolved for subscriptions; subscriptions with the same query share them
 	Deliveries int64 // events written to clients
 	FromCache  int64 // deliveries from the cache of encoded events
@@ -23,7 +25,7 @@ type Stats struct {
 type counters struct {
 	operations, executions, deliveries, fromCache, fromRing, fromLog atomic.Int64
 	refused, stalled, internal                                       atomic.Int64
-	streams                                                          atomic.Int64
+	streams, shortcuts, wakeUps                                      atomic.Int64
 }
 
 // Stats returns the current statistics.
@@ -33,6 +35,8 @@ func (h *Handler) Stats() Stats {
 	h.mu.Unlock()
 	return Stats{
 		Operations:  h.count.operations.Load(),
+		Shortcuts:   h.count.shortcuts.Load(),
+		WakeUps:     h.count.wakeUps.Load(),
 		Executions:  h.count.executions.Load(),
 		Deliveries:  h.count.deliveries.Load(),
 		FromCache:   h.count.fromCache.Load(),

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -14,64 +16,79 @@ import (
 // keptFrame is the size of the largest buffer that the writer reuses.
 const keptFrame = 16 << 10
 
-// writer is the goroutine that writes to a connection. When the socket accepts data, it writes queued messages and, in
-// turn, the next event of each subscription.
+// writer writes to a connection. When the socket accepts data, its goroutine writes queued messages and, in turn, the
+// next event of each subscription. It waits on a single channel, conn.wake, and then looks at what is due.
 type writer struct {
-	c       *conn
+	c      *conn
+	queued atomic.Int64 // messages that were told and not yet handled
+
+	pingDue, progressDue atomic.Bool
+
+	mu      sync.Mutex // held for each step, by the goroutine or by an operation that writes its own result
 	members []*member
 	turn    int // index of the next subscription to deliver to
 	frame   []byte
-	behind  *member       // the member that is reading the change log
-	caught  chan error    // result of that read
-	now     chan struct{} // a closed channel, to continue without waiting
+	behind  *member    // the member that is reading the change log
+	caught  chan error // result of that read
 }
 
-func newWriter(c *conn) *writer {
-	w := &writer{c: c, caught: make(chan error, 1), now: make(chan struct{})}
-	close(w.now)
-	return w
-}
+// tryLock locks the writer, unless it is busy or has messages that must be written first.
+func (w *writer) tryLock() bool { return w.queued.Load() == 0 && w.mu.TryLock() }
 
 func (w *writer) run(ctx context.Context) {
-	pings := time.NewTicker(w.c.h.options.Ping)
+	defer context.AfterFunc(ctx, w.c.poke)()
+	pings, progress := w.alarm(&w.pingDue, w.c.h.options.Ping), w.alarm(&w.progressDue, time.Hour)
 	defer pings.Stop()
-	progress := time.NewTimer(time.Hour)
 	defer progress.Stop()
 	for {
-		changed := w.c.h.hub.Changed() // before checking for events, so that none is missed
-		busy, err := w.deliver(ctx, time.Now())
-		if busy {
-			changed = w.now
-		} else {
+		w.mu.Lock()
+		busy, err := w.step(ctx, pings)
+		// Events only postpone PROGRESS, so the timer may be early, and is not set after each one.
+		if !busy && w.progressDue.Load() {
+			w.progressDue.Store(false)
 			progress.Reset(w.idle(time.Now()))
 		}
-		if err == nil {
-			err = w.next(ctx, changed, progress.C, pings.C)
-		}
+		w.mu.Unlock()
 		if err != nil {
 			w.abort(err)
 			return
 		}
+		if !busy {
+			<-w.c.wake
+		}
 	}
 }
 
-// next handles one pending message or waits for new events.
-func (w *writer) next(ctx context.Context, changed <-chan struct{}, progress, pings <-chan time.Time) error {
-	select {
-	case <-changed:
-	case <-progress:
-	case <-w.c.wake:
-	case m := <-w.c.control:
-		return w.handle(m)
-	case err := <-w.caught:
-		return w.caughtUp(ctx, err)
-	case <-pings:
-		return w.ping()
-	case <-w.c.leave:
+// alarm returns a timer that sets a flag and wakes the writer.
+func (w *writer) alarm(due *atomic.Bool, after time.Duration) *time.Timer {
+	return time.AfterFunc(after, func() {
+		due.Store(true)
+		w.c.poke()
+	})
+}
+
+// step does one of each thing that is due. It returns false if there was none.
+func (w *writer) step(ctx context.Context, pings *time.Timer) (busy bool, err error) {
+	if w.c.leaving.Load() {
 		w.c.close(closeGoingAway, "Going away: the server shuts down")
-	case <-ctx.Done():
 	}
-	return ctx.Err()
+	if err = ctx.Err(); err == nil && w.pingDue.Load() {
+		w.pingDue.Store(false)
+		pings.Reset(w.c.h.options.Ping)
+		err = w.ping()
+	}
+	if err == nil && len(w.caught) > 0 {
+		err = w.caughtUp(ctx, <-w.caught)
+	}
+	if err == nil && len(w.c.control) > 0 {
+		busy, err = true, w.handle(<-w.c.control)
+		w.queued.Add(-1)
+	}
+	if err != nil || len(w.members) == 0 {
+		return busy, err
+	}
+	delivered, err := w.deliver(ctx, time.Now())
+	return busy || delivered, err
 }
 
 // idle returns the time until a member has to send PROGRESS.
@@ -106,14 +123,13 @@ func (w *writer) handle(m message) error {
 			return nil
 		}
 		w.members = append(w.members, m.member)
+		w.progressDue.Store(true)
 	case result:
 		if !w.c.end(m.op) {
 			return nil
 		}
-		if err := w.send(m.op, "next", m.body); err != nil {
-			return err
-		}
-		return w.send(m.op, "complete", nil)
+		next := appendMessage(nil, m.op.quoted, "next", m.body)
+		return w.writeBoth(next, appendMessage(nil, m.op.quoted, "complete", nil))
 	case failure:
 		if w.c.end(m.op) {
 			return w.send(m.op, "error", m.body)
@@ -184,12 +200,16 @@ func (w *writer) catchUp(ctx context.Context, m *member) {
 		return
 	}
 	w.behind = m
-	w.c.tasks.Go(func() { w.caught <- m.follower.Load(ctx) })
+	w.c.tasks.Go(func() {
+		w.caught <- m.follower.Load(ctx)
+		w.c.poke()
+	})
 }
 
 func (w *writer) caughtUp(ctx context.Context, err error) error {
 	m := w.behind
 	w.behind = nil
+	w.progressDue.Store(true)
 	if err != nil && ctx.Err() == nil {
 		return w.failMember(ctx, m, err)
 	}
@@ -222,6 +242,15 @@ func (w *writer) send(op *operation, name string, payload []byte) error {
 }
 
 func (w *writer) write(b []byte) error { return w.c.ws.WriteMessage(websocket.TextMessage, b) }
+
+// writeBoth writes two messages, with one system call if they are small.
+func (w *writer) writeBoth(first, second []byte) error {
+	w.c.raw.holdText.Store(len(first) < writeBuffer)
+	if err := w.write(first); err != nil {
+		return err
+	}
+	return w.write(second)
+}
 
 func (w *writer) ping() error {
 	return w.c.ws.WriteControl(websocket.PingMessage, nil, time.Now().Add(w.c.h.options.WriteStall))

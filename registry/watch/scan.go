@@ -13,12 +13,14 @@ type Scan struct {
 	hub  *Hub
 	spec Spec
 
-	mu      sync.Mutex
-	history uint64
-	from    int64 // revisions in (from, to] have been evaluated
-	to      muster.Position
-	hits    []hit // in ascending order
-	buffer  []*muster.Change
+	mu       sync.Mutex
+	history  uint64
+	from     int64 // revisions in (from, to] have been evaluated
+	to       muster.Position
+	hits     []hit // in ascending order
+	buffer   []*muster.Change
+	complete int64 // hits has all matches after this revision, also if the ring has lost other changes
+	news     bool  // followers may have something to do that Advance has not reported
 }
 
 type hit struct {
@@ -29,12 +31,52 @@ type hit struct {
 // Scan returns a scan that followers of the same Spec can share.
 func (h *Hub) Scan(spec Spec) *Scan {
 	s := h.snapshot()
-	return &Scan{hub: h, spec: spec, history: s.history, from: s.head.Revision, to: s.head}
+	return &Scan{hub: h, spec: spec, history: s.history, from: s.head.Revision, to: s.head, complete: s.head.Revision}
+}
+
+// Advance evaluates the newest changes. It reports whether followers may have an item or an error that they did not
+// have at the last call. If it is called after each change of the hub, they need to call Next only then, and when
+// PROGRESS is due.
+func (s *Scan) Advance() bool {
+	at := s.hub.snapshot()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.history != at.history || s.to.Revision+1 < at.oldest || !s.forward(at) {
+		s.restart(at.history, at.head)
+	}
+	s.forget(at.oldest)
+	news := s.news
+	s.news = false
+	return news
+}
+
+// restart empties the cache, and continues after a position.
+func (s *Scan) restart(history uint64, after muster.Position) {
+	s.history, s.from, s.complete, s.to, s.hits, s.news = history, after.Revision, after.Revision, after, nil, true
+}
+
+// skip moves a position past the changes that are known not to match. A follower that had nothing to do then need not
+// read them from the log, which may no longer have them.
+func (s *Scan) skip(history uint64, pos muster.Position) muster.Position {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.history != history || pos.Revision < s.complete || pos.Revision >= s.to.Revision {
+		return pos
+	}
+	for _, h := range s.hits {
+		if h.change.Revision > pos.Revision {
+			return later(pos, muster.Position{Revision: h.change.Revision - 1}) // that match follows, with its tag
+		}
+	}
+	return s.to
 }
 
 // next returns the first match after a position, and its source. If there is none, it returns the position up to which
 // there is no match. ErrBehind: a block of the log must be loaded first.
 func (s *Scan) next(at state, pos muster.Position) (hit, Source, muster.Position, error) {
+	if pos.Revision < at.floor.Revision || pos.Revision+1 < at.oldest {
+		pos = s.skip(at.history, pos)
+	}
 	for {
 		switch {
 		case pos.Revision < at.floor.Revision:
@@ -74,7 +116,7 @@ func (s *Scan) window(at state, after int64) (hit, muster.Position, bool) {
 	defer s.mu.Unlock()
 	if s.history != at.history || s.to.Revision+1 < at.oldest {
 		// The cache belongs to another history, or the ring has lost changes after it.
-		s.history, s.from, s.to, s.hits = at.history, after, muster.Position{Revision: after}, nil
+		s.restart(at.history, muster.Position{Revision: after})
 	}
 	if !s.forward(at) || !s.backward(after) {
 		return hit{}, muster.Position{}, false
@@ -98,7 +140,7 @@ func (s *Scan) forward(at state) bool {
 	matches, ok := s.match(s.to.Revision, at.head.Revision)
 	if ok {
 		s.hits = append(s.hits, matches...)
-		s.to = at.head
+		s.to, s.news = at.head, s.news || len(matches) > 0
 	}
 	return ok
 }
@@ -111,7 +153,7 @@ func (s *Scan) backward(after int64) bool {
 	matches, ok := s.match(after, s.from)
 	if ok {
 		s.hits = append(matches, s.hits...)
-		s.from = after
+		s.from, s.complete = after, min(s.complete, after)
 	}
 	return ok
 }
@@ -145,6 +187,9 @@ func (s *Scan) forget(oldest int64) {
 	i, _ := slices.BinarySearchFunc(s.hits, oldest, func(h hit, revision int64) int {
 		return int(h.change.Revision - revision)
 	})
+	if i > 0 {
+		s.complete = s.hits[i-1].change.Revision
+	}
 	s.hits = slices.Delete(s.hits, 0, i)
 	s.from = oldest - 1
 }

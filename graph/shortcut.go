@@ -1,0 +1,127 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/99designs/gqlgen/graphql"
+	"github.com/vektah/gqlparser/v2/ast"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/registry"
+)
+
+// Shortcuts returns the value for transport.Options.Shortcuts. It has shortcuts for the most frequent operations:
+// heartbeat, register and registrations, each as the only field of an operation without directives. A shortcut answers
+// only valid requests of callers who may send them, and leaves all others to gqlgen.
+func Shortcuts(r *registry.Registry) func(*graphql.OperationContext) *transport.Shortcut {
+	return func(op *graphql.OperationContext) *transport.Shortcut {
+		set := op.Operation.SelectionSet
+		field, ok := set[0].(*ast.Field)
+		if !ok || len(set) != 1 || len(field.Directives)+len(op.Operation.Directives) > 0 {
+			return nil
+		}
+		s := shortcuts{r, op, field}
+		switch field.ObjectDefinition.Name + "." + field.Name {
+		case "Mutation.heartbeat":
+			return s.heartbeat()
+		case "Mutation.register":
+			return s.register()
+		case "Query.registrations":
+			return s.registrations()
+		}
+		return nil
+	}
+}
+
+// shortcuts compiles the only field of an operation.
+type shortcuts struct {
+	registry *registry.Registry
+	op       *graphql.OperationContext
+	field    *ast.Field
+}
+
+// compile returns a shortcut that checks the caller, and encodes what resolve returns unless that is nil.
+func compile[T any](
+	s shortcuts, result object[*T], resolve func(ctx context.Context, variables []byte) (*T, error),
+) *transport.Shortcut {
+	encode := result.encoder(s.op, s.field.SelectionSet)
+	if encode == nil {
+		return nil
+	}
+	requires := muster.Access(s.field.Definition.Directives.ForName("auth").Arguments.ForName("requires").Value.Raw)
+	opening := `{"` + s.field.Alias + `":`
+	return &transport.Shortcut{Answer: func(ctx context.Context, variables, b []byte) ([]byte, error) {
+		if !muster.PrincipalOf(ctx).Allows(requires) {
+			return nil, nil
+		}
+		value, err := resolve(ctx, variables)
+		if value == nil {
+			return nil, err
+		}
+		return append(encode(append(b, opening...), value), '}'), nil
+	}}
+}
+
+// takesInput reports whether the field's argument is the only variable, which is named input and has no default.
+func (s shortcuts) takesInput() bool {
+	value, variables := s.field.Arguments[0].Value, s.op.Operation.VariableDefinitions
+	return value.Kind == ast.Variable && value.Raw == "input" && len(variables) == 1 &&
+		variables[0].DefaultValue == nil && len(variables[0].Directives) == 0
+}
+
+func (s shortcuts) heartbeat() *transport.Shortcut {
+	if !s.takesInput() {
+		return nil
+	}
+	r := s.registry
+	return compile(s, beatFields(), func(ctx context.Context, variables []byte) (*muster.Beat, error) {
+		in, ok := readHeartbeat(variables)
+		if !ok {
+			return nil, nil
+		}
+		beat, _ := r.Heartbeat(ctx, in) // a refused heartbeat has no effect
+		return beat, nil
+	})
+}
+
+func (s shortcuts) register() *transport.Shortcut {
+	if !s.takesInput() {
+		return nil
+	}
+	r := s.registry
+	resolve := func(ctx context.Context, variables []byte) (*generated.RegisterPayload, error) {
+		in, ok := readRegister(variables)
+		if !ok {
+			return nil, nil
+		}
+		p := muster.PrincipalOf(ctx)
+		p.Action, p.Target = "register", "" // for the audit
+		e, revision, err := r.Register(muster.WithPrincipal(ctx, p), in)
+		if err != nil {
+			return nil, err
+		}
+		return &generated.RegisterPayload{Registration: e, Revision: revision}, nil
+	}
+	shortcut := compile(s, registerFields(), resolve)
+	if shortcut != nil {
+		shortcut.Waits = true
+	}
+	return shortcut
+}
+
+func (s shortcuts) registrations() *transport.Shortcut {
+	read, r := lookUpReader(s.field, s.op.Operation.VariableDefinitions), s.registry
+	if read == nil {
+		return nil
+	}
+	return compile(s, registrationsFields(), func(_ context.Context, variables []byte) (*muster.Registrations, error) {
+		in, ok := read(variables)
+		if !ok {
+			return nil, nil
+		}
+		found, _ := r.Registrations(in.filter, in.preferred) // gqlgen gets the same error
+		return found, nil
+	})
+}

@@ -1,0 +1,202 @@
+package transport
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/99designs/gqlgen/graphql"
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/muster-cloud/muster"
+)
+
+// Shortcut answers one operation without gqlgen, with the same bytes. See decision 0054.
+type Shortcut struct {
+	// Answer appends the data of the response to b. variables is JSON, or empty. If it returns nil, it has had no
+	// effect, and gqlgen executes the operation. If it returns an error, gqlgen reports it: see Outcome.
+	Answer func(ctx context.Context, variables, b []byte) ([]byte, error)
+	// Waits says that Answer may block. Otherwise the goroutine that reads a socket calls it.
+	Waits bool
+}
+
+type outcomeKey struct{}
+
+// Outcome returns the error with which a Shortcut has ended the operation, or nil. The resolver must then return it,
+// and not do its work again.
+func Outcome(ctx context.Context) error {
+	err, _ := ctx.Value(outcomeKey{}).(error)
+	return err
+}
+
+// maxShortcuts is the number of documents whose shortcuts are cached.
+const maxShortcuts = 256
+
+// plainRequest is a request that has no member but these, and each at most once. Its values are not decoded.
+type plainRequest struct {
+	Query         jsontext.Value `json:"query"`
+	OperationName jsontext.Value `json:"operationName"`
+	Variables     jsontext.Value `json:"variables"`
+}
+
+// plainMessage is a message of a socket with such a request.
+type plainMessage struct {
+	ID      string       `json:"id"`
+	Type    string       `json:"type"`
+	Payload plainRequest `json:"payload"`
+}
+
+// key identifies the operation of a request, by the bytes that the client sent.
+func (p *plainRequest) key() string { return string(p.Query) + string(p.OperationName) }
+
+// readPlain reads a request or a message into v, which it reuses. It returns false for anything unusual, which is left
+// to the general decoder.
+func (h *Handler) readPlain(b []byte, v any, p *plainRequest) bool {
+	p.Query, p.OperationName, p.Variables = p.Query[:0], p.OperationName[:0], p.Variables[:0]
+	return h.options.Shortcuts != nil && int64(len(b)) <= h.options.Limits.Body &&
+		json.Unmarshal(b, v, json.RejectUnknownMembers(true)) == nil && len(p.Query) <= maxCachedText
+}
+
+// learn finds the shortcut of an operation that has passed validation and the limits, for the next request with the
+// same key.
+func (h *Handler) learn(key string, operation *graphql.OperationContext) {
+	if key == "" || !h.guard.planOf(operation).fixed {
+		return
+	}
+	if _, known := h.shortcuts.get(key); known {
+		return
+	}
+	if s := h.options.Shortcuts(operation); s != nil {
+		h.shortcuts.put(key, s, 1)
+	}
+}
+
+// attempt describes a request that no Shortcut has answered.
+type attempt struct {
+	key string // of the request; empty: it is not plain
+	err error
+}
+
+func (a attempt) in(ctx context.Context) context.Context {
+	if a.err == nil {
+		return ctx
+	}
+	return context.WithValue(ctx, outcomeKey{}, a.err)
+}
+
+// take appends the response of a shortcut to b, or returns nil. ctx has the principal.
+func (h *Handler) take(ctx context.Context, s *Shortcut, variables, b []byte) (response []byte, err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			response, err = nil, recovered(ctx, v)
+		}
+	}()
+	if s.Waits {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, h.options.OperationTime)
+		defer cancel()
+	}
+	if b, err = s.Answer(ctx, variables, append(b, `{"data":`...)); b == nil {
+		return nil, err
+	}
+	h.count.operations.Add(1)
+	h.count.shortcuts.Add(1)
+	return append(b, '}'), nil
+}
+
+// scratch has the buffers for one request.
+type scratch struct {
+	message  plainMessage
+	response []byte
+}
+
+// keep reuses the buffer of a response, unless it is large.
+func (s *scratch) keep(response []byte) {
+	if response != nil && cap(response) <= keptFrame {
+		s.response = response[:0]
+	}
+}
+
+// shortcut answers an HTTP request by a shortcut, if it has one.
+func (x *exchange) shortcut(p muster.Principal, body []byte) (a attempt, answered bool) {
+	s := x.h.scratches.Get().(*scratch)
+	defer x.h.scratches.Put(s)
+	request := &s.message.Payload
+	if !x.h.readPlain(body, request, request) {
+		return a, false
+	}
+	a.key = request.key()
+	shortcut, ok := x.h.shortcuts.get(a.key)
+	if !ok {
+		return a, false
+	}
+	var response []byte
+	response, a.err = x.h.take(muster.WithPrincipal(x.r.Context(), p), shortcut, request.Variables, s.response)
+	if s.keep(response); response != nil {
+		x.write(http.StatusOK, response)
+	}
+	return a, response != nil
+}
+
+// shortcut answers a message by a shortcut, if it has one. A shortcut that waits runs in a new goroutine.
+func (c *conn) shortcut(ctx context.Context, message []byte) (a attempt, handled bool) {
+	s := c.h.scratches.Get().(*scratch)
+	defer c.h.scratches.Put(s)
+	m := &s.message
+	m.ID, m.Type = "", ""
+	if !c.acknowledged || !c.h.readPlain(message, m, &m.Payload) || m.Type != "subscribe" {
+		return a, false
+	}
+	a.key = m.Payload.key()
+	shortcut, ok := c.h.shortcuts.get(a.key)
+	if !ok || !isPlainID(m.ID) || !c.hasRoomFor(m.ID) {
+		return a, false
+	}
+	if shortcut.Waits {
+		variables := append([]byte(nil), m.Payload.Variables...)
+		opCtx, op, _, _ := c.begin(ctx, m.ID) // only this goroutine begins operations
+		message = append([]byte(nil), message...)
+		c.tasks.Go(func() { c.await(opCtx, op, shortcut, variables, message) })
+		return a, true
+	}
+	quotedID := append(append([]byte{'"'}, m.ID...), '"')
+	opening := appendMessage(s.response, quotedID, "next", []byte{})
+	var next []byte
+	if next, a.err = c.h.take(c.asCaller, shortcut, m.Payload.Variables, opening[:len(opening)-1]); next == nil {
+		return a, false
+	}
+	next = append(next, '}')
+	both := appendMessage(next, quotedID, "complete", nil)
+	c.answer(ctx, both[:len(next)], both[len(next):])
+	s.keep(both)
+	return a, true
+}
+
+// isPlainID reports whether an id is valid, and the same in JSON as it is.
+func isPlainID(id string) bool {
+	for _, c := range []byte(id) {
+		if c != '-' && c != '_' && (c < '0' || c > '9') && (c|0x20 < 'a' || c|0x20 > 'z') {
+			return false
+		}
+	}
+	return id != "" && len(id) <= maxIDBytes
+}
+
+// await runs a shortcut that waits. If it gives no answer, gqlgen executes the message.
+func (c *conn) await(ctx context.Context, op *operation, s *Shortcut, variables, sent []byte) {
+	response, err := c.h.take(muster.WithPrincipal(ctx, c.principal), s, variables, nil)
+	if response != nil {
+		c.finish(ctx, op, response)
+		return
+	}
+	var m struct {
+		Payload jsontext.Value `json:"payload"`
+	}
+	_ = json.Unmarshal(sent, &m) // readPlain has accepted it
+	params, invalid := parseParams(m.Payload)
+	if invalid != nil {
+		c.close(closeBadRequest, invalidSubscribe)
+		return
+	}
+	c.execute(ctx, op, params, len(sent), attempt{err: err})
+}

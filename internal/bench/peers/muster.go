@@ -25,7 +25,7 @@ const (
 	entryFields      = `{ key cluster protocol service address port priority revision }`
 	lookUpDocument   = `query ($service: String) {
 		registrations(service: $service) { revision entries ` + entryFields + ` } }`
-	watchDocument    = `subscription ($service: String) {
+	watchDocument = `subscription ($service: String) {
 		registrationChanges(initial: false, filter: {service: $service}) {
 			type cursor registration ` + entryFields + ` } }`
 	membersDocument = `subscription { nodeChanges(initial: false) { type status node { id } } }`

@@ -123,6 +123,7 @@ func transcript(t *testing.T, seed uint64, w way, shortcuts bool) (said []string
 			state, _ := json.Marshal([]any{a.registry.NodeUsage(n), a.registry.Node("a").Conditions, a.registry.View().Head().Revision})
 			said = append(said, random.Replace(fmt.Sprintln(body, answer, string(state))))
 			time.Sleep(time.Millisecond)
+			synctest.Wait() // refusals are written at a tick, which may be this moment
 		}
 		caller = muster.Local()
 		for after := ""; ; {

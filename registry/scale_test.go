@@ -128,6 +128,8 @@ func rowsReadForAService(t *testing.T, services int) map[string]int64 {
 			name   string
 			health muster.ServiceHealth
 		}{{"a service that fails", muster.HealthBad}, {"a service that recovers", muster.HealthOK}} {
+			// Usage is sampled a second after each tenth one, and that visits all nodes.
+			time.Sleep(time.Until(time.Now().Truncate(10 * time.Second).Add(12 * time.Second)))
 			before := rows.Load()
 			h.tell(t, muster.Running, said(h.Service("svc-7"), muster.ServiceRunning, step.health))
 			time.Sleep(5 * time.Second)

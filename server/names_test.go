@@ -72,6 +72,9 @@ func namedCalls() map[string]namedCall {
 	add("services.filter.instanceId", "instance", "query", inInstance, "edges { node { instanceId } }")
 	add("serviceChanges.filter.instanceId", "instance", "subscription", inInstance, host)
 	add("changes.objectId", "service", "query", "objectId: %q", "edges { node { objectId } }")
+	add("why.id", "service", "query", "id: %q", "id")
+	add("usageHistory.id", "service", "query", "id: %q", "step")
+	add("timeline.filter.objectId", "service", "query", "filter: {objectId: %q}", "edges { node { change { objectId } } }")
 	add("auditLog.filter.key", "accessKey", "query", "filter: {key: %q}", "edges { node { key } }")
 	add("auditLog.filter.target", "accessKey", "query", "filter: {target: %q}", "edges { node { target } }")
 	return calls
@@ -143,7 +146,7 @@ func TestNames_EveryIDOfTheSchemaTakesAName(t *testing.T) {
 		own := w.create(call.kind, name, "a1")
 		got := ask(caller, name)
 		found := mentions(got, own)
-		if strings.HasSuffix(path, "Logs.id") { // logs contain no id
+		if strings.HasSuffix(path, "Logs.id") || path == "usageHistory.id" { // they contain no id
 			found = got == ask(caller, own) && got != unknown
 		}
 		if !found || mentions(got, first) {
@@ -187,6 +190,7 @@ func TestNames_ExecAndRegistrarsStayInTheirScope(t *testing.T) {
 
 func TestCursors_EveryListRefusesThoseOfOthers(t *testing.T) {
 	w := newTown(t)
+	began := w.must(admin, `{ serverInfo { cursor } }`, "serverInfo", "cursor")
 	if got := w.http(w.fresh(admin), "PUT", "/images/a1", string(tree(t, "a", 1))); got.code != "" {
 		t.Fatal(got.body)
 	}
@@ -197,18 +201,18 @@ func TestCursors_EveryListRefusesThoseOfOthers(t *testing.T) {
 	w.must(admin, `mutation { scheduleVolumeBackups(input: {name: "on-a1", every: "1h"}) { revision } }`)
 	w.must(admin, `mutation { backUpVolume(input: {name: "on-a1"}) { revision } }`)
 	encode := func(key string) string { return base64.RawURLEncoding.EncodeToString([]byte(key)) }
-	own := map[string]string{}
+	own, required := map[string]string{}, map[string]string{"difference": fmt.Sprintf("from: {cursor: %q}, ", began)}
 	all := []string{"", "nonsense", "abcd", "i-1", encode("garbage"), encode("i-0"), encode("node:"), encode("-1")}
 	for _, f := range parsedSchema(t).Query.Fields {
 		if f.Arguments.ForName("after") != nil {
-			own[f.Name] = w.must(admin, "{ list: "+f.Name+"(first: 1) { pageInfo { endCursor } } }",
+			own[f.Name] = w.must(admin, "{ list: "+f.Name+"("+required[f.Name]+"first: 1) { pageInfo { endCursor } } }",
 				"list", "pageInfo", "endCursor")
 			all = append(all, own[f.Name])
 		}
 	}
 	for list, valid := range own {
 		for _, cursor := range all {
-			got := w.ask(admin, fmt.Sprintf("{ %s(after: %q) { edges { cursor } } }", list, cursor))
+			got := w.ask(admin, fmt.Sprintf("{ %s(%safter: %q) { edges { cursor } } }", list, required[list], cursor))
 			if want := map[bool]string{false: "INVALID"}[cursor == valid]; got.code != want {
 				t.Errorf("%s after %q: %s", list, cursor, got.body)
 			}

@@ -70,6 +70,9 @@ func writeModule(t *testing.T, dir, version string) {
 		if path == "" || os.IsNotExist(err) { // deleted and not committed
 			continue
 		}
+		if strings.HasPrefix(path, "internal/bench/peers/") { // a proxy leaves other modules out
+			continue
+		}
 		entry, createErr := archive.Create(modulePath + "@" + version + "/" + path)
 		if err != nil || createErr != nil {
 			t.Fatal(err, createErr)

@@ -90,6 +90,15 @@ func Open(o Options) (*Store, error) {
 	return s, s.loadManifests()
 }
 
+// Edit runs a function that adds or deletes files in the directory, such as those of another server.
+func (s *Store) Edit(edit func() error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err := edit()
+	clear(s.manifests)
+	return errors.Join(err, s.loadManifests())
+}
+
 // Archive is a stored archive. It is not deleted before Release.
 type Archive struct {
 	archive.Summary

@@ -26,6 +26,15 @@ func (s *Store) Commit(ctx context.Context, b *muster.Batch) error {
 	if err != nil {
 		return err
 	}
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	if s.log != nil {
+		err = s.propose(ctx, func(tx *gorm.DB) error { return s.write(tx, b, changes) })
+		if err == nil || errors.Is(err, muster.ErrOutcomeUnknown) {
+			return err
+		}
+		return s.refused("the change was not saved", err)
+	}
 	tx := s.writer.WithContext(ctx).Begin()
 	if tx.Error != nil {
 		return s.refused("the change was not saved", tx.Error)

@@ -108,6 +108,11 @@ func (s *Store) restored(tx *gorm.DB, c *counter, file fileID) (string, error) {
 	switch {
 	case s.o.Restored != "":
 		return s.o.Restored, nil
+	case c.Applied > 0:
+		return "", muster.Errorf(muster.Conflict, "%s is the database of one of several servers, without the "+
+			"directory servers beside it. If a majority of them runs: remove this one with muster server remove, "+
+			"empty the directory, and join again. If they are lost: run muster server recover --data-dir %s",
+			s.path(), shellWord(s.o.Dir))
 	case !file.same(parseFileID(c.File)):
 		return "the database's file was copied or replaced since the server used it last", nil
 	case m.Epoch == "":

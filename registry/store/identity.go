@@ -27,6 +27,7 @@ type counter struct {
 	FloorBatch string    `gorm:"column:floor_batch"`
 	Swept      int64     `gorm:"column:swept"`
 	Writes     int64     `gorm:"column:writes"`
+	Applied    uint64    `gorm:"column:applied"`
 	CreatedAt  time.Time `gorm:"column:created_at;autoCreateTime:false"`
 }
 
@@ -73,7 +74,8 @@ func (s *Store) takeOver(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := tx.Raw("UPDATE counter SET term = term + 1, file = ? RETURNING *", file.String()).Scan(&c).Error; err != nil {
+		if err := tx.Raw("UPDATE counter SET term = term + 1, applied = 0, file = ? RETURNING *",
+			file.String()).Scan(&c).Error; err != nil {
 			return err
 		}
 		if m, err = markOf(tx, &c); err != nil {

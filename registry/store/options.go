@@ -28,6 +28,8 @@ type Options struct {
 	// Remains are names in Dir of files, and of directories with content, that are created only after
 	// the database. Open refuses to create a database beside one of them. Default: none.
 	Remains []string
+	// Replica is set on one of several servers. Open then begins no term: see Replicate and TakeOver.
+	Replica bool
 	// Fault injects errors in tests: the error that it returns for a point occurs there. It is nil in production.
 	Fault func(Point) error
 

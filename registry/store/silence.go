@@ -17,6 +17,7 @@ const silenceName = "silence.json"
 
 // silence is the content of that file: how long nodes had been silent at a time.
 type silence struct {
+	Term  int64                            `json:"term,omitempty"`
 	Epoch string                           `json:"epoch"`
 	At    time.Time                        `json:"at"`
 	Nodes map[muster.NodeUID]time.Duration `json:"nodes"`
@@ -25,7 +26,8 @@ type silence struct {
 // SaveSilence stores how long nodes have been silent, for the next start of the server. The file is outside of the
 // database and not synced. If it is missing after a power failure, every node gets the whole start-up grace.
 func (s *Store) SaveSilence(at time.Time, nodes map[muster.NodeUID]time.Duration) error {
-	text, err := json.Marshal(silence{s.self.Load().epoch, at, nodes})
+	self := s.self.Load()
+	text, err := json.Marshal(silence{self.term, self.epoch, at, nodes})
 	if err != nil {
 		return fmt.Errorf("save how long nodes have been silent: %w", err)
 	}
@@ -65,6 +67,9 @@ func (s *Store) Silence() (at time.Time, nodes map[muster.NodeUID]time.Duration)
 	var saved silence
 	parts := json.NewDecoder(bytes.NewReader(text))
 	if parts.Decode(&saved) != nil || saved.Epoch != s.self.Load().epoch {
+		return time.Time{}, nil
+	}
+	if s.Applied() > 0 && saved.Term+1 != s.self.Load().term { // another server may have heard the nodes since
 		return time.Time{}, nil
 	}
 	for parts.More() {

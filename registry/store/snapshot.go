@@ -50,22 +50,25 @@ func (s *Store) snapshot(ctx context.Context, path string) (err error) {
 	if _, err := tx.ExecContext(ctx, "BEGIN; SELECT count(*) FROM counter"); err != nil {
 		return err
 	}
+	if err := copyDatabase(ctx, to, tx); err != nil {
+		return err
+	}
+	// The copy must be a single file.
+	_, err = to.ExecContext(ctx, "PRAGMA journal_mode = DELETE")
+	return err
+}
+
+func copyDatabase(ctx context.Context, to *sql.DB, from *sql.Conn) error {
 	copied, err := to.Conn(ctx)
 	if err != nil {
 		return err
 	}
 	defer copied.Close()
-	err = copied.Raw(func(target any) error {
-		return tx.Raw(func(source any) error {
+	return copied.Raw(func(target any) error {
+		return from.Raw(func(source any) error {
 			return copyPages(ctx, target.(*sqlite3.SQLiteConn), source.(*sqlite3.SQLiteConn))
 		})
 	})
-	if err != nil {
-		return err
-	}
-	// The copy must be a single file.
-	_, err = copied.ExecContext(ctx, "PRAGMA journal_mode = DELETE")
-	return err
 }
 
 func copyPages(ctx context.Context, to, from *sqlite3.SQLiteConn) error {

@@ -33,6 +33,11 @@ type Store struct {
 	// diskFailed is set when a write fails because of the disk, and cleared when one succeeds.
 	diskFailed atomic.Bool
 
+	format  int64 // the newest migration
+	applied atomic.Uint64
+	writing sync.Mutex // held for each write, except Apply and Install
+	log     Log        // nil: this server is the only one
+
 	closing  sync.Once
 	closed   atomic.Bool
 	closeErr error
@@ -65,6 +70,7 @@ func (s *Store) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.format = known
 	if err := s.inspect(ctx, known); err != nil {
 		return err
 	}
@@ -86,7 +92,11 @@ func (s *Store) open(ctx context.Context) error {
 	if err := s.writer.WithContext(ctx).Exec("PRAGMA wal_autocheckpoint=4000").Error; err != nil { // 16 MB
 		return s.unusable(err)
 	}
-	if err := s.takeOver(ctx); err != nil {
+	begin := s.takeOver
+	if s.o.Replica {
+		begin = s.resume
+	}
+	if err := begin(ctx); err != nil {
 		return s.unusable(err)
 	}
 	keeper, err := s.connect(s.writerDSN(), 1)

@@ -7,17 +7,28 @@ import (
 	"gorm.io/gorm"
 )
 
+// countWrite is part of every transaction, once: see checkContinuity.
+const countWrite = "UPDATE counter SET writes = writes + 1"
+
 // tx runs do in one transaction of the writer and increments counter.writes.
 func (s *Store) tx(ctx context.Context, do func(*gorm.DB) error) error {
+	counted := func(tx *gorm.DB) error {
+		if err := do(tx); err != nil {
+			return err
+		}
+		return tx.Exec(countWrite).Error
+	}
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	if s.log != nil {
+		return s.propose(ctx, counted)
+	}
 	tx := s.writer.WithContext(ctx).Begin()
 	if tx.Error != nil {
 		return tx.Error
 	}
 	defer tx.Rollback() // no effect after a commit
-	if err := do(tx); err != nil {
-		return err
-	}
-	if err := tx.Exec("UPDATE counter SET writes = writes + 1").Error; err != nil {
+	if err := counted(tx); err != nil {
 		return err
 	}
 	if err := tx.Commit().Error; err != nil {

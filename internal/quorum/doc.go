@@ -1,0 +1,12 @@
+// Package quorum joins several servers with hashicorp/raft. See decision 0055.
+//
+// A Group is one server's part. It stores the replicated log, applies it to the server's database, and says when the
+// server may run the registry: see Lead. The leader also polls the other members, decides which of them vote, and
+// copies the files of images and uploads to them.
+//
+// The database is not raft's state machine. That only counts committed entries, and another goroutine applies them. So
+// a server that cannot apply, because its disk is full or its version is old, still votes. Raft's snapshots contain
+// only an index, and a server that lacks entries copies the database of another one.
+//
+// Members call each other on the port of the API, by TLS with a key that all of them share.
+package quorum

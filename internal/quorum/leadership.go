@@ -1,0 +1,207 @@
+package quorum
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Leadership is a time in which this server may run the registry.
+type Leadership struct {
+	// Context ends with the leadership.
+	context.Context
+	end   context.CancelFunc
+	g     *Group
+	term  uint64
+	lease atomic.Pointer[time.Time] // until when a majority has confirmed it; nil: not yet, or it is handing over
+	// yields is set while it hands over.
+	yields atomic.Bool
+	files  spreading
+}
+
+// Holds reports whether a majority has confirmed the leadership a moment ago. Otherwise another server may have been
+// elected, for example while this one was suspended, and this one must not answer from its memory.
+func (r *Leadership) Holds() bool {
+	until := r.lease.Load()
+	return until != nil && time.Now().Before(*until) && !r.yields.Load() && r.Err() == nil
+}
+
+// End ends the leadership, for example because the registry cannot be opened. Another server leads then, if one can.
+func (r *Leadership) End() {
+	r.Yield()
+	r.end()
+}
+
+// contact is the leader that a member knows.
+type contact struct {
+	context.Context // ends when the member knows another leader, or none
+	end             context.CancelFunc
+	leader          Peer // zero: none
+	since           time.Time
+}
+
+func newContact(life context.Context, leader Peer) *contact {
+	ctx, end := context.WithCancel(life)
+	return &contact{ctx, end, leader, time.Now()}
+}
+
+// Leader returns the leader that this member knows, or the zero Peer, and a context that ends when that changes.
+func (g *Group) Leader() (Peer, context.Context) {
+	c := g.contact.Load()
+	return c.leader, c
+}
+
+// Leaderless returns for how long this member has known no leader.
+func (g *Group) Leaderless() time.Duration {
+	if c := g.contact.Load(); c.leader.ID == "" {
+		return time.Since(c.since)
+	}
+	return 0
+}
+
+// Await waits until a condition holds that depends on the leader or its leadership. It returns false if ctx ends first.
+func (g *Group) Await(ctx context.Context, holds func() bool) bool {
+	return g.changed.await(ctx, holds)
+}
+
+// Notify has Await check its conditions.
+func (g *Group) Notify() { g.changed.raise() }
+
+// observe follows raft's elections until the group ends.
+func (g *Group) observe(leading <-chan bool) {
+	seen := make(chan raft.Observation, 1) // one is enough to look at the present state
+	g.raft.RegisterObserver(raft.NewObserver(seen, false, func(o *raft.Observation) bool {
+		_, isLeader := o.Data.(raft.LeaderObservation)
+		return isLeader
+	}))
+	var last ID
+	for {
+		last = g.noteLeader(last)
+		g.changed.raise()
+		select {
+		case <-g.life.Done():
+			return
+		case <-seen:
+		case leads := <-leading:
+			if r := g.leadership.Load(); r != nil && (!leads || r.term != g.raft.CurrentTerm()) {
+				r.end()
+			}
+		}
+	}
+}
+
+// noteLeader updates the contact. It returns the last leader that there was.
+func (g *Group) noteLeader(last ID) ID {
+	at, id := g.raft.LeaderWithID()
+	now, before := Peer{ID: ID(id), Address: string(at)}, g.contact.Load()
+	if now == before.leader {
+		return last
+	}
+	g.contact.Store(newContact(g.life, now))
+	before.end()
+	if now.ID == "" {
+		return last
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if r := g.reports[now.ID]; r != nil {
+		r.failures = 0 // they may be from before it returned
+	}
+	g.Logger.Info("the servers have a leader", "leader", now.ID.Name())
+	if last != "" && !now.ID.VoteOnly() {
+		g.elections = append(g.elections[max(0, len(g.elections)-wandering+1):], time.Now())
+	}
+	return now.ID
+}
+
+// Lead waits until this server is elected and its database has all committed entries. A member that cannot run the
+// registry hands over to another. Call Lead again only after the last leadership has ended.
+func (g *Group) Lead(ctx context.Context) (*Leadership, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(g.life, cancel)()
+	for g.Await(ctx, func() bool { return g.raft.State() == raft.Leader }) && ctx.Err() == nil {
+		r := &Leadership{g: g, term: g.raft.CurrentTerm()}
+		r.Context, r.end = context.WithCancel(g.life)
+		g.leadership.Store(r)
+		context.AfterFunc(r, func() {
+			g.leadership.CompareAndSwap(r, nil)
+			g.changed.raise()
+		})
+		if g.prepare(ctx, r) {
+			g.running.Go(func() { g.manage(r) })
+			g.running.Go(func() { g.watchDisk(r) })
+			return r, nil
+		}
+		if r.End(); g.raft.State() == raft.Leader {
+			pause(ctx, g.Timeout/5)
+		}
+	}
+	return nil, errors.Join(ctx.Err(), context.Cause(g.life))
+}
+
+// prepare reports whether this server can begin a leadership.
+func (g *Group) prepare(ctx context.Context, r *Leadership) bool {
+	ctx, cancel := context.WithTimeout(ctx, 10*g.Timeout)
+	defer cancel()
+	g.askAll()
+	confirmed := g.Await(ctx, func() bool { return r.Holds() || r.Err() != nil || g.raft.State() != raft.Leader })
+	if !confirmed || !r.Holds() || g.Database == nil {
+		return false
+	}
+	if len(g.successors(true)) > 0 || g.raft.Barrier(g.Timeout).Error() != nil || g.raft.CurrentTerm() != r.term {
+		return false
+	}
+	return g.awaitApplied(ctx, g.progress.committed.Load()) && r.Err() == nil
+}
+
+// successors returns the members that could lead next, the best first. With better, they must be better than this one:
+// it has a problem, or writes a format that they cannot read.
+func (g *Group) successors(better bool) []standing {
+	own := g.status()
+	able := slices.DeleteFunc(g.standings(), func(s standing) bool {
+		return s.ID == g.self.ID || !s.Votes || s.ID.VoteOnly() || !s.answers || s.status.Problem != "" ||
+			better && own.Problem == "" && s.status.Format >= own.Format
+	})
+	slices.SortFunc(able, func(a, b standing) int {
+		return cmp.Or(cmp.Compare(a.status.Format, b.status.Format), cmp.Compare(b.status.Applied, a.status.Applied))
+	})
+	return able
+}
+
+// Yield hands the leadership over, if another member can take it.
+func (r *Leadership) Yield() {
+	g := r.g
+	if r.yields.Swap(true) {
+		return
+	}
+	defer r.yields.Store(false)
+	for _, to := range g.successors(false) {
+		if r.Err() != nil || g.raft.State() != raft.Leader {
+			return
+		}
+		r.lease.Store(nil) // the other member is elected without waiting
+		err := g.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)).Error()
+		if err == nil {
+			g.Logger.Info("this server has handed the leadership over", "to", to.ID.Name())
+			return
+		}
+		g.Logger.Info("the leadership was not handed over", "to", to.ID.Name(), "err", err)
+	}
+}
+
+// manage does the work of a leader until its leadership ends.
+func (g *Group) manage(r *Leadership) {
+	for g.spreadFiles(r); pause(r, g.Timeout/2); g.spreadFiles(r) {
+		if len(g.successors(true)) > 0 {
+			r.End()
+			return
+		}
+		g.adjustVotes(r)
+	}
+}

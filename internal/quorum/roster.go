@@ -1,0 +1,191 @@
+package quorum
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/muster-cloud/muster"
+)
+
+const (
+	// MaxSkew is the largest difference between the clocks of servers that is not reported.
+	MaxSkew = 5 * time.Second
+	// The leadership wanders if so many elections fall into wanderingWithin.
+	wandering, wanderingWithin = 4, 5 * time.Minute
+)
+
+// Servers returns the members, sorted by name.
+func (r *Leadership) Servers() []*muster.Server {
+	var all []*muster.Server
+	voters := r.g.status().Voters
+	for _, s := range r.g.standings() {
+		one := &muster.Server{
+			Name: s.ID.Name(), Address: s.Address, Role: muster.ServerFollower, Status: muster.ServerCurrent,
+			Version: s.status.Version, Votes: s.Votes, Problems: r.problemsOf(s),
+		}
+		if !s.asked.IsZero() {
+			one.LastContact = new(s.asked.UTC().Truncate(time.Second))
+		}
+		switch {
+		case s.ID == r.g.self.ID:
+			one.Role = muster.ServerLeader
+		case s.ID.VoteOnly():
+			one.Role = muster.ServerVoteOnly
+		case !s.Votes:
+			one.Role = muster.ServerCopy
+		}
+		switch {
+		case !s.answers:
+			one.Status = muster.ServerUnreachable
+		case s.status.Problem != "":
+			one.Status = muster.ServerFailing
+		case !r.current(s), !slices.Equal(s.status.Voters, voters): // it votes only for members that it knows to vote
+			one.Status = muster.ServerBehind
+		}
+		all = append(all, one)
+	}
+	slices.SortFunc(all, func(a, b *muster.Server) int { return strings.Compare(a.Name, b.Name) })
+	markNext(all)
+	return all
+}
+
+func (r *Leadership) problemsOf(s standing) []string {
+	problems := []string{}
+	switch {
+	case !s.answers && s.err != nil:
+		return append(problems, "it does not answer: "+s.err.Error())
+	case !s.answers:
+		return append(problems, "it does not answer")
+	case s.status.Problem != "":
+		problems = append(problems, s.status.Problem)
+	case r.files.of(s.ID).err != nil:
+		problems = append(problems, r.files.of(s.ID).err.Error())
+	}
+	if s.skew.Abs() > MaxSkew {
+		problems = append(problems, fmt.Sprintf("its clock differs from the leader's by %s: synchronise both",
+			s.skew.Abs().Round(time.Second)))
+	}
+	if flags := Differing(r.g.Settings, s.status.Settings); flags != "" && !s.ID.VoteOnly() {
+		problems = append(problems, "it has other settings than the leader, which apply when it takes over: "+flags)
+	}
+	return problems
+}
+
+// Differing lists the flags whose values differ between two servers, or returns "".
+func Differing(own, other map[string]string) string {
+	var flags []string
+	for _, flag := range slices.Sorted(maps.Keys(own)) {
+		if value, known := other[flag]; known && value != own[flag] {
+			flags = append(flags, "--"+flag)
+		}
+	}
+	return strings.Join(flags, ", ")
+}
+
+func compareVersions(a, b *muster.Server) int {
+	version := func(s *muster.Server) string { return "v" + strings.TrimPrefix(s.Version, "v") }
+	return cmp.Or(semver.Compare(version(a), version(b)), strings.Compare(a.Version, b.Version))
+}
+
+// markNext marks the server to upgrade next, if versions differ and all servers are current: the leader is last.
+func markNext(all []*muster.Server) {
+	if len(all) == 0 || slices.ContainsFunc(all, func(s *muster.Server) bool {
+		return s.Status == muster.ServerUnreachable || s.Status == muster.ServerBehind
+	}) {
+		return
+	}
+	newest := slices.MaxFunc(all, compareVersions)
+	var next *muster.Server
+	for _, s := range all {
+		if s.Version != newest.Version && (next == nil || next.Role == muster.ServerLeader) {
+			next = s
+		}
+	}
+	if next != nil {
+		next.UpgradeNext = true
+	}
+}
+
+// Risks returns what could stop the cluster, each with its remedy.
+func (r *Leadership) Risks() (risks []string) {
+	all := r.Servers()
+	voters, working, successors := 0, 0, 0
+	for _, s := range all {
+		works := s.Status == muster.ServerCurrent || s.Status == muster.ServerBehind
+		if s.Votes {
+			voters++
+		}
+		if s.Votes && works {
+			working++
+		}
+		if works && s.Role == muster.ServerFollower {
+			successors++
+		}
+		switch {
+		case s.Status == muster.ServerUnreachable:
+			risks = append(risks, fmt.Sprintf("the server %s does not answer: start it, or if it is lost, run "+
+				"muster server remove %s and let another join", s.Name, s.Name))
+		case len(s.Problems) > 0:
+			risks = append(risks, "the server "+s.Name+": "+strings.Join(s.Problems, "; "))
+		}
+	}
+	switch {
+	case len(all) == 2 && (all[0].Role == muster.ServerVoteOnly || all[1].Role == muster.ServerVoteOnly):
+		risks = append(risks, "only one server has the data, so none takes over: add a second")
+	case len(all) == 2:
+		risks = append(risks, "two servers are a leader and a copy, and the copy does not take over: add a third, "+
+			"which may be one with --vote-only")
+	case len(all) > 2 && voters < 3:
+		risks = append(risks, "no server takes over yet: three have to be current first")
+	case len(all) > 2 && (working-1 <= voters/2 || successors == 0):
+		risks = append(risks, "the loss of one more server can stop all writes")
+	}
+	r.g.mu.Lock()
+	defer r.g.mu.Unlock()
+	if e := r.g.elections; len(e) >= wandering && time.Since(e[0]) < wanderingWithin {
+		risks = append(risks, fmt.Sprintf("the leader has changed %d times within %.0f minutes, and silent nodes are "+
+			"noticed only by a leader that stays: if disks or network are slow, raise --election-timeout",
+			wandering, wanderingWithin.Minutes()))
+	}
+	return risks
+}
+
+// NoLeader explains why this member reaches no leader, and what is safe to do.
+func (g *Group) NoLeader() *muster.Error {
+	all, name := g.standings(), g.self.ID.Name()
+	leader, _ := g.Leader()
+	var away []string
+	voters := 0
+	for _, s := range all {
+		if s.Votes {
+			voters++
+		}
+		if s.Votes && !s.answers {
+			away = append(away, s.ID.Name()+" ("+s.Address+")")
+		}
+		if s.answers && leader.ID == "" {
+			leader.ID = s.status.Leader
+		}
+	}
+	k := slices.IndexFunc(all, func(s standing) bool { return s.ID == leader.ID })
+	switch problem := g.status().Problem; {
+	case k >= 0 && leader.ID != g.self.ID && !g.Reaches(leader):
+		return muster.Errorf(muster.Unavailable, "%s does not reach the leader %s at %s: try again, or use another "+
+			"server; if it lasts, check the network, and that server's --listen",
+			name, leader.ID.Name(), all[k].Address)
+	case voters-len(away) <= voters/2:
+		return muster.Errorf(muster.Unavailable,
+			"the servers have no majority: %s does not reach %s. Instances keep running. Start the missing servers, "+
+				"or repair the network. Only if they are lost for good: stop all servers, and run muster server "+
+				"recover on the one with the newest data", name, strings.Join(away, " and "))
+	case problem != "":
+		return muster.Errorf(muster.Unavailable, "no server leads, and %s cannot: %s", name, problem)
+	}
+	return muster.Errorf(muster.Unavailable, "the servers are electing a leader: try again in a moment")
+}

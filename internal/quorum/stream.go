@@ -1,0 +1,140 @@
+package quorum
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// streams carries raft's connections over the port of the API. Each begins as an HTTP upgrade.
+type streams struct {
+	self     Peer
+	memberAt func(address string) ID
+	config   *tls.Config
+	accepted chan net.Conn
+	life     context.Context
+	end      context.CancelFunc
+
+	mu       sync.Mutex
+	calls    context.Context // of the connections that this member opens; it has ended while they are muted
+	endCalls context.CancelFunc
+}
+
+func newStreams(self Peer, config *tls.Config, memberAt func(string) ID) *streams {
+	s := &streams{self: self, memberAt: memberAt, config: config, accepted: make(chan net.Conn)}
+	s.life, s.end = context.WithCancel(context.Background())
+	s.unmute()
+	return s
+}
+
+// mute closes the connections that this member has opened, and refuses new ones until unmute.
+func (s *streams) mute() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.endCalls()
+}
+
+// unmute permits connections again.
+func (s *streams) unmute() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.calls == nil || s.calls.Err() != nil {
+		s.calls, s.endCalls = context.WithCancel(s.life)
+	}
+}
+
+// stream is a connection that ends when the streams are closed.
+type stream struct {
+	net.Conn
+	from    io.Reader // has what was read together with the upgrade
+	release func() bool
+}
+
+func keep(life context.Context, conn net.Conn, from io.Reader) net.Conn {
+	_ = conn.SetDeadline(time.Time{})
+	return &stream{conn, from, context.AfterFunc(life, func() { _ = conn.Close() })}
+}
+
+func (c *stream) Read(p []byte) (int, error) { return c.from.Read(p) }
+
+func (c *stream) Close() error {
+	c.release()
+	return c.Conn.Close()
+}
+
+func (s *streams) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// Raft does not check whom it has reached. A member that was just removed is called without an id.
+	if to := ID(r.URL.Query().Get("to")); to != "" && to != s.self.ID {
+		answer(w, nil, errOtherServer)
+		return
+	}
+	conn, buffered, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		return
+	}
+	kept := keep(s.life, conn, io.MultiReader(io.LimitReader(buffered, int64(buffered.Reader.Buffered())), conn))
+	_, _ = io.WriteString(kept, "HTTP/1.1 101 Switching Protocols\r\n\r\n") // raft's first read finds an error
+	select {
+	case s.accepted <- kept:
+	case <-s.life.Done():
+	}
+}
+
+func (s *streams) Accept() (net.Conn, error) {
+	select {
+	case conn := <-s.accepted:
+		return conn, nil
+	case <-s.life.Done():
+		return nil, net.ErrClosed
+	}
+}
+
+func (s *streams) Close() error {
+	s.end()
+	return nil
+}
+
+type address string
+
+func (address) Network() string  { return "tcp" }
+func (a address) String() string { return string(a) }
+
+func (s *streams) Addr() net.Addr { return address(s.self.Address) }
+
+func (s *streams) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	s.mu.Lock()
+	calls := s.calls
+	s.mu.Unlock()
+	ctx, cancel := context.WithTimeout(calls, min(timeout, dialTimeout))
+	defer cancel()
+	conn, err := (&tls.Dialer{Config: s.config}).DialContext(ctx, "tcp", string(to))
+	if err != nil {
+		return nil, err
+	}
+	from := bufio.NewReader(conn)
+	kept := keep(calls, conn, from)
+	_ = kept.SetDeadline(time.Now().Add(dialTimeout))
+	member := url.QueryEscape(string(s.memberAt(string(to))))
+	_, err = fmt.Fprintf(kept, "GET %s?to=%s HTTP/1.1\r\nHost: %s\r\n\r\n", raftPath, member, ServerName)
+	var response *http.Response
+	if err == nil {
+		response, err = http.ReadResponse(from, nil)
+	}
+	if err == nil && response.StatusCode != http.StatusSwitchingProtocols {
+		err = fmt.Errorf("%s answers %s", to, response.Status)
+	}
+	if err != nil {
+		_ = kept.Close()
+		return nil, err
+	}
+	return kept, kept.SetDeadline(time.Time{})
+}

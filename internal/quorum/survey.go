@@ -1,0 +1,244 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// status is the answer of a member to a poll. Fields are only ever added, because versions differ.
+type status struct {
+	ID        ID
+	Version   string
+	Format    int64
+	Term      uint64
+	Members   []ID // set only by a leader that a majority has confirmed
+	Voters    []ID // as far as it knows
+	Logged    uint64
+	Applied   uint64
+	Timeout   time.Duration
+	Leader    ID // as far as it knows
+	Problem   string
+	Unreached ID // the leader, if it calls this member but does not answer at its address
+	Time      time.Time
+	Settings  map[string]string
+	Hosts     []string
+}
+
+func (g *Group) status() status {
+	s := status{
+		ID: g.self.ID, Version: g.Version, Term: g.raft.CurrentTerm(), Logged: g.raft.LastIndex(), Time: g.Now(),
+		Settings: g.Settings, Hosts: g.Hosts, Timeout: g.Timeout,
+	}
+	problem := errStalled
+	if !g.stalled.Load() {
+		problem = g.Disk()
+	}
+	if err := g.progress.failure.Load(); problem == nil && err != nil {
+		problem = *err
+	}
+	if err := g.store.problem(); problem == nil && err != nil {
+		problem = fmt.Errorf("its log cannot be written: %w", err)
+	}
+	if problem == nil && g.isUnreached() {
+		problem = fmt.Errorf("the other servers do not reach it at %s", g.self.Address)
+	}
+	leader, _ := g.Leader()
+	if s.Leader = leader.ID; !g.Reaches(leader) {
+		s.Unreached = leader.ID
+	}
+	if problem != nil {
+		s.Problem = problem.Error()
+	}
+	if g.Database != nil {
+		s.Format, s.Applied = g.Database.Format(), g.progress.applied.Load()
+	}
+	r := g.leadership.Load()
+	confirmed := r != nil && r.Holds()
+	for _, p := range g.Peers() {
+		if confirmed {
+			s.Members = append(s.Members, p.ID)
+		}
+		if p.Votes {
+			s.Voters = append(s.Voters, p.ID)
+		}
+	}
+	return s
+}
+
+// isUnreached reports whether members answer this one, and all of them say that they cannot call it.
+func (g *Group) isUnreached() (unreached bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, r := range g.reports {
+		if r.err == nil && time.Since(r.asked) < g.Timeout {
+			if unreached = r.status.Unreached == g.self.ID; !unreached {
+				return false
+			}
+		}
+	}
+	return unreached
+}
+
+// Reaches returns false if the last calls of a member have failed.
+func (g *Group) Reaches(p Peer) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	r := g.reports[p.ID]
+	return r == nil || r.failures < 2
+}
+
+// report is the last that this member has heard of another.
+type report struct {
+	status   status
+	asked    time.Time     // when it was asked for the status; zero: it never answered
+	skew     time.Duration // by how much its clock is ahead, at least; negative: behind
+	behind   bool          // it lacks entries that were committed a while ago
+	err      error         // of the last call
+	failures int           // consecutive ones
+	busy     bool          // a call is under way
+	// due is the progress that it should have reached by dueAt.
+	due   uint64
+	dueAt time.Time
+}
+
+var errOtherServer = errors.New("another server has its address")
+
+func (g *Group) ask(ctx context.Context, p Peer) (s status, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*g.Timeout)
+	defer cancel()
+	if err := g.Call(ctx, p, statusPath, nil, &s); err != nil {
+		return s, err
+	}
+	if s.ID != p.ID {
+		return s, errOtherServer
+	}
+	return s, nil
+}
+
+// survey polls the other members: five times per timeout while this one leads or knows no leader, otherwise once.
+func (g *Group) survey() {
+	for tick := 0; pause(g.life, g.Timeout/5); tick++ {
+		if leader, _ := g.Leader(); leader.ID == "" || leader.ID == g.self.ID || tick%5 == 0 {
+			g.askAll()
+		}
+	}
+}
+
+// askAll calls each member that is not being called, and does not wait.
+func (g *Group) askAll() {
+	peers := g.Peers()
+	g.mu.Lock()
+	for _, p := range peers {
+		if g.reports[p.ID] == nil {
+			g.reports[p.ID] = &report{behind: true}
+		}
+		if r := g.reports[p.ID]; p.ID != g.self.ID && !r.busy {
+			r.busy = true
+			g.running.Go(func() { g.hear(p, r) })
+		}
+	}
+	g.mu.Unlock()
+	g.renewLease()
+}
+
+// lagLimit is the time after which a member that has not applied an entry is behind.
+const lagLimit = 5 * time.Second
+
+func (g *Group) hear(p Peer, r *report) {
+	asked, before, committed := time.Now(), g.Now(), g.progress.committed.Load()
+	s, err := g.ask(g.life, p)
+	after := g.Now()
+	g.mu.Lock()
+	if r.busy, r.err, r.failures = false, err, r.failures+1; err == nil {
+		r.failures = 0
+		if r.asked.IsZero() || asked.Sub(r.asked) > lagLimit {
+			r.due, r.dueAt, r.behind = committed, asked, true
+		}
+		r.status, r.asked = s, asked
+		r.skew = max(s.Time.Sub(after), 0) + min(s.Time.Sub(before), 0)
+		has := s.Applied
+		if p.ID.VoteOnly() {
+			has = s.Logged
+		}
+		if has >= r.due {
+			r.due, r.dueAt, r.behind = committed, asked, false
+		} else if asked.Sub(r.dueAt) > lagLimit {
+			r.behind = true
+		}
+	}
+	g.mu.Unlock()
+	if err == nil && s.Members != nil && s.Term >= g.raft.CurrentTerm() && !slices.Contains(s.Members, g.self.ID) {
+		g.leave()
+	}
+	g.renewLease()
+}
+
+// leave ends a member that was removed.
+func (g *Group) leave() {
+	g.leaving.Do(func() {
+		m := g.self
+		m.Removed = true
+		g.end(errors.Join(m.RemovedError(g.DataDir), m.Save(g.DataDir)))
+	})
+}
+
+// renewLease extends the lease of the leadership. A member that is still in its term has voted for no later leader,
+// and will not for Timeout while it hears from this one.
+func (g *Group) renewLease() {
+	r := g.leadership.Load()
+	if r == nil || g.raft.State() != raft.Leader {
+		return
+	}
+	var confirmed []time.Time // until when, by each member
+	voters := 0
+	for _, s := range g.standings() {
+		if !s.Votes {
+			continue
+		}
+		if voters++; s.status.Term == r.term {
+			confirmed = append(confirmed, s.asked.Add(min(g.Timeout, s.status.Timeout)*4/5))
+		}
+	}
+	if slices.SortFunc(confirmed, time.Time.Compare); len(confirmed) > voters/2 {
+		r.lease.Store(&confirmed[len(confirmed)-voters/2-1])
+		g.changed.raise()
+	}
+}
+
+// standing is a member with its last report.
+type standing struct {
+	Peer
+	report
+	answers bool
+}
+
+// standings returns all members, with this one.
+func (g *Group) standings() []standing {
+	peers, own := g.Peers(), report{status: g.status(), asked: time.Now()}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	all := make([]standing, len(peers))
+	for k, p := range peers {
+		all[k] = standing{Peer: p, report: report{behind: true}}
+		if r := g.reports[p.ID]; p.ID == g.self.ID {
+			all[k].report = own
+		} else if r != nil {
+			all[k].report = *r
+		}
+		all[k].answers = all[k].err == nil && time.Since(all[k].asked) < 3*g.Timeout
+	}
+	return all
+}
+
+// AllHosts returns the names under which clients reach any of the members that this one has heard of.
+func (g *Group) AllHosts() (hosts []string) {
+	for _, s := range g.standings() {
+		hosts = append(hosts, s.status.Hosts...)
+	}
+	return hosts
+}

@@ -99,6 +99,8 @@ const (
 	VolumeBackupLate ConditionName = "VOLUME_BACKUP_LATE"
 	// VolumeBackupUnverified: the last test restore of a volume has failed.
 	VolumeBackupUnverified ConditionName = "VOLUME_BACKUP_UNVERIFIED"
+	// ServersAtRisk: one of several servers is away or has a problem, or none would take over.
+	ServersAtRisk ConditionName = "SERVERS_AT_RISK"
 	// DiskLow: the disk of the server's data is almost full; everything still works.
 	DiskLow ConditionName = "DISK_LOW"
 	// DiskFailed: the database cannot be written because its disk is full, read-only or broken.

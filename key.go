@@ -214,6 +214,8 @@ type JoinToken struct {
 	Role NodeRole `gorm:"column:role" json:"role,omitempty"`
 	// Labels are the initial label edits of nodes that join with the token.
 	Labels Map `gorm:"column:labels;serializer:json" json:"labels,omitempty"`
+	// Server is set if servers join with the token, and not nodes.
+	Server bool `gorm:"column:server" json:"server,omitempty"`
 	// Uses is the number of machines that may join, and Used lists those that have joined.
 	Uses      int        `gorm:"column:uses" json:"uses"`
 	Used      []TokenUse `gorm:"column:used;serializer:json" json:"used"`
@@ -253,6 +255,7 @@ type CreateJoinTokenInput struct {
 	Uses   *int           `json:"uses,omitempty"` // nil: 1
 	Role   NodeRole       `json:"role,omitempty"`
 	Labels Map            `json:"labels,omitempty"`
+	Server bool           `json:"server,omitempty"` // for servers, and not for nodes
 }
 
 // Validate refuses invalid settings.
@@ -262,6 +265,8 @@ func (in *CreateJoinTokenInput) Validate() error {
 		return InvalidField("ttl", "%s is not between 1s and %s; use a duration such as 1h", *in.TTL, MaxTokenTTL)
 	case in.Uses != nil && (*in.Uses < 1 || *in.Uses > MaxTokenUses):
 		return InvalidField("uses", "%d is not between 1 and %d", *in.Uses, MaxTokenUses)
+	case in.Server && (in.Role != "" || len(in.Labels) > 0):
+		return InvalidField("server", "servers have neither a role nor labels; leave them out")
 	case in.Role != "" && !slices.Contains(NodeRoles(), in.Role):
 		return InvalidField("role",
 			"%q is not a role of nodes; use COMPUTE, SERVICE or STORAGE, or omit it to leave it to the agent", in.Role)

@@ -12,7 +12,7 @@ import (
 // announce lets commands on this machine find the server and its ADMIN key, until withdraw is called. If the
 // announcement fails, users have to pass --key-file.
 func (a *app) announce(s *server.Server, o server.Options, log *slog.Logger) (withdraw func()) {
-	if o.Keyless {
+	if o.Keyless || s.OnlyVotes() {
 		return func() {}
 	}
 	withdraw, err := a.announcement(s, o)

@@ -48,7 +48,7 @@ type app struct {
 func Main(ctx context.Context, args []string, std Std) int {
 	a := &app{std: std, format: formatTable}
 	root := a.root()
-	root.SetArgs(args)
+	root.SetArgs(spellForServer(args))
 	command, err := root.ExecuteContextC(ctx)
 	err = a.explain(err)
 	if status, ok := errors.AsType[exitStatus](err); ok {
@@ -187,5 +187,5 @@ func (a *app) connect() (*client.Client, error) {
 		return nil, err
 	}
 	a.warnOfPlainText(t)
-	return client.New(t.options(a.timeout))
+	return client.New(a.clientOptions(t))
 }

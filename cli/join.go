@@ -33,7 +33,7 @@ func (a *app) agentClient(c *cobra.Command, flags *agentFlags, log *slog.Logger)
 			return client.New(o)
 		}
 	}
-	flags.locator = &locator{servers: a.serversHere, credentials: flags.credentials, log: log}
+	flags.locator = &locator{servers: a.serversHere, credentials: flags.credentials, log: log, stateDir: flags.stateDir}
 	if c.Flags().Changed("server") {
 		flags.locator.server = a.server
 		flags.otherServer = a.serverGiven && strings.TrimSuffix(a.server, "/") != flags.credentials.Server()

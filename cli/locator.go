@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +27,7 @@ type locator struct {
 	servers     func() []local.Server // running on this machine
 	credentials *agent.Credentials
 	log         *slog.Logger
+	stateDir    string // for the addresses of several servers; empty: they are not stored
 	server      string // the --server flag; empty: the server that the node joined
 	listen      string // the --listen flag; empty: this machine's address towards the server
 
@@ -48,14 +50,18 @@ func (l *locator) connect(usual string) (_ *client.Client, err error) {
 		return l.api, err
 	}
 	// The server can enable or disable TLS later, so the transport supports both and reads the current trust each time.
-	l.api, err = client.New(client.Options{
+	o := client.Options{
 		URL: l.at(), Key: l.credentials.Key(), UserAgent: agentName(),
 		Transport: &http.Transport{
 			Proxy:           http.ProxyFromEnvironment,
 			TLSClientConfig: auth.Party{Trust: l.credentials.Trust}.CallServer(),
 			IdleConnTimeout: 90 * time.Second,
 		},
-	})
+	}
+	if l.stateDir != "" {
+		rememberServers(&o, filepath.Join(l.stateDir, knownServers))
+	}
+	l.api, err = client.New(o)
 	return l.api, err
 }
 

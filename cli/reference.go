@@ -30,7 +30,7 @@ func CommandReference() string {
 		}
 		header(group.CommandPath())
 		for c := range tree(group) {
-			if c.IsAvailableCommand() && !c.HasAvailableSubCommands() {
+			if c.IsAvailableCommand() && !isGroup(c) {
 				row(c)
 			}
 		}

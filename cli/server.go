@@ -23,13 +23,17 @@ certificate that it issues and renews itself. It accepts requests for loopback h
 names and --allowed-hosts; with TLS, also for its own addresses and --tls-name.
 
 The first start creates an ADMIN key in the file admin.key of the data directory.
-Commands on the same machine find this key. On other machines, use muster login.`
+Commands on the same machine find this key. On other machines, use muster login.
+
+With three servers, one takes over when another is lost. To add one, run
+muster token create --server, and on the new machine the command that it prints.`
 
 func (a *app) serverCommand() *cobra.Command {
 	var logs logSettings
 	o := server.Defaults()
 	c := &cobra.Command{
-		Use: "server", Short: "Run the server", Long: serverLong, Args: exactly(0, "no arguments"),
+		Use: "server", Short: "Run the server, or list and remove servers", Long: serverLong,
+		Args: exactly(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			log, err := logs.open(a.std.Err)
 			if err != nil {
@@ -46,9 +50,11 @@ func (a *app) serverCommand() *cobra.Command {
 		archiveFlags(f, &o.Images)
 		limitFlags(f, &o)
 		backupFlags(f, &o.Backup)
+		severalFlags(f, &o.Several)
 		logs.declare(f, slog.LevelInfo)
 	})
 	recoveryFlags(c.Flags(), &o)
+	c.AddCommand(a.serverListCommand(), a.serverRemoveCommand(), a.serverRecoverCommand())
 	return c
 }
 

@@ -14,7 +14,7 @@ func sharedFlags(c *cobra.Command) *pflag.FlagSet {
 	shared := pflag.NewFlagSet("", pflag.ContinueOnError)
 	shared.AddFlagSet(c.PersistentFlags())
 	for below := range tree(c) {
-		if below.HasSubCommands() || !below.Runnable() {
+		if below.HasSubCommands() || !below.Runnable() || below != c && !isGroup(c) {
 			continue
 		}
 		path := strings.TrimPrefix(below.CommandPath(), "muster ")
@@ -43,7 +43,7 @@ func usesShared(command, flag string) bool {
 	case "logout":
 		return among("context", "output")
 	case "backup list", "backup restore", "backup show", "context list", "context remove", "context use",
-		"image build-minimal", "version":
+		"image build-minimal", "server recover", "version":
 		return among("output")
 	case "sim":
 		return !among("timeout")
@@ -53,7 +53,7 @@ func usesShared(command, flag string) bool {
 		return !among("no-color")
 	case "backup create", "ca rotate", "ca show", "image import", "image list", "image remove", "instance label",
 		"instance logs", "key create", "key rotate", "logs", "node forget", "node label", "node remove", "playground",
-		"console",
+		"console", "server list", "server remove",
 		"registration prometheus", "render", "service logs", "token create", "token list", "token revoke",
 		"volume key create", "volume key import", "volume key show":
 		return !among("no-color")

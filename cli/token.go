@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -28,13 +29,30 @@ machine can use the token, within an hour. If the server has TLS, the token pins
 certificate authority, so that no other machine can pose as the server.`
 
 const tokenCreateExamples = `  muster token create
-  muster token create --uses 20 --ttl 24h --label zone=a --host ops.example`
+  muster token create --uses 20 --ttl 24h --label zone=a --host ops.example
+  muster token create --server`
+
+// spellForServer rewrites `token create --server`. With a URL after it, the flag names the server, as in all commands.
+func spellForServer(args []string) []string {
+	create := slices.Index(args, "create")
+	if create < 1 || args[create-1] != "token" || slices.Contains(args[:create], "--") {
+		return args
+	}
+	args = slices.Clone(args)
+	for k := create + 1; k < len(args); k++ {
+		if args[k] == "--server" && (k+1 == len(args) || strings.HasPrefix(args[k+1], "-")) {
+			args[k] = "--for-server"
+		}
+	}
+	return args
+}
 
 type tokenFlags struct {
 	ttl        time.Duration
 	uses       int
 	role, host string
 	labels     map[string]string
+	server     bool
 }
 
 func (a *app) tokenCreateCommand() *cobra.Command {
@@ -52,6 +70,8 @@ func (a *app) tokenCreateCommand() *cobra.Command {
 	f.IntVar(&flags.uses, "uses", 1, "number of machines that can join with the token")
 	f.StringVar(&flags.role, "role", "", "`ROLE` of the new nodes; if unset, each agent's own setting")
 	f.StringToStringVar(&flags.labels, "label", nil, "initial labels `KEY=VALUE` of the new nodes, separated by commas")
+	f.BoolVar(&flags.server, "for-server", false,
+		"for another server, which gets all data and secrets; --server without a URL means the same")
 	f.StringVar(&flags.host, "host", "",
 		"`HOST` or HOST:PORT at which new machines reach the server; if unset, it is detected")
 	return c
@@ -66,11 +86,19 @@ func (a *app) createToken(ctx context.Context, flags tokenFlags) error {
 	if err != nil {
 		return err
 	}
+	asked, _ := url.Parse(api.URL()) // the client has parsed it
 	made, err := api.CreateJoinToken(ctx, muster.CreateJoinTokenInput{
 		TTL: &flags.ttl, Uses: &flags.uses, Role: muster.NodeRole(strings.ToUpper(flags.role)), Labels: flags.labels,
+		Server: flags.server,
 	})
 	if err != nil {
 		return err
+	}
+	if now, err := url.Parse(api.URL()); err == nil && flags.host == "" && now.Host != asked.Host {
+		host = now.Host // the first server did not answer
+	}
+	if flags.server {
+		return a.printServerToken(made, host)
 	}
 	if a.format == formatTable {
 		a.say(
@@ -78,6 +106,17 @@ func (a *app) createToken(ctx context.Context, flags tokenFlags) error {
 			made.JoinToken.ID, made.JoinToken.ExpiresAt.Format(time.RFC3339), counted(made.JoinToken.Uses, "machine"))
 	}
 	return a.write(made, func(w io.Writer) { _, _ = fmt.Fprintf(w, "muster agent --join %s@%s\n", made.Text, host) })
+}
+
+func (a *app) printServerToken(made *client.CreatedToken, host string) error {
+	if a.format == formatTable {
+		a.say("%s is valid until %s for %s; run this there, with the other settings of this server:", made.JoinToken.ID,
+			made.JoinToken.ExpiresAt.Format(time.RFC3339), counted(made.JoinToken.Uses, "server"))
+	}
+	return a.write(made, func(w io.Writer) {
+		_, _ = fmt.Fprintf(w, "muster server --listen 0.0.0.0:%d --join-server %s@%s\n",
+			auth.DefaultPort, made.Text, host)
+	})
 }
 
 // joinHost returns the server's address for --join.
@@ -161,6 +200,9 @@ func printTokens(w io.Writer, tokens ...client.JoinToken) {
 		role, nodes := "", []string{}
 		if k.Role != nil {
 			role = string(*k.Role)
+		}
+		if k.Server {
+			role = "server"
 		}
 		for _, use := range k.Used {
 			nodes = append(nodes, string(use.NodeID))

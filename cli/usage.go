@@ -29,9 +29,17 @@ func (a *app) printUsage(c *cobra.Command) error {
 	return nil
 }
 
+// isGroup reports whether a command only has other commands. `muster server` also runs by itself.
+func isGroup(c *cobra.Command) bool {
+	return c.HasAvailableSubCommands() && c.CommandPath() != "muster server"
+}
+
 // usageLine returns the syntax of a command.
 func usageLine(c *cobra.Command) string {
-	if c.HasAvailableSubCommands() {
+	switch {
+	case c.HasAvailableSubCommands() && !isGroup(c):
+		return c.UseLine() + "\n  " + c.CommandPath() + " COMMAND"
+	case c.HasAvailableSubCommands():
 		return c.CommandPath() + " COMMAND"
 	}
 	return c.UseLine()

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,13 +39,19 @@ type Options struct {
 	Tries     uint          // maximum attempts of a call that is safe to repeat; default 4
 	// Transport also provides the dialer, proxy and TLS settings of watches. Default: with the environment's proxies.
 	Transport *http.Transport
+	// Servers has HOST:PORT of the cluster's servers, which the client tries by https when the one in use does not
+	// answer for 2 s. If Trust has the cluster's authority, the client learns them from each answer. Default: none.
+	Servers []string
+	// OnServers is called when the client has learned other servers, so that a program can store them for its next
+	// start. It must not call the client. Default: none.
+	OnServers func(addresses []string)
 }
 
 // TrustFunc returns the trusted authorities. It is called for each new connection, so that it can return a new
 // authority. It has to be safe for concurrent use.
 type TrustFunc = func() auth.Trust
 
-// Client talks to one server. Its methods are safe for concurrent use.
+// Client talks to one cluster. Its methods are safe for concurrent use.
 type Client struct {
 	endpoint atomic.Pointer[url.URL]
 	located  atomic.Pointer[url.URL] // the endpoint, once locate has found the API there
@@ -51,6 +59,7 @@ type Client struct {
 	api      graphql.Client
 
 	documents documents
+	servers   servers
 
 	beatSockets sync.Map // of *beatSocket, by the uid of their node
 }
@@ -81,6 +90,7 @@ func New(o Options) (*Client, error) {
 		o.Transport.TLSClientConfig = o.verify()
 	}
 	c := &Client{options: o}
+	c.servers.known = slices.Clone(o.Servers)
 	c.endpoint.Store(endpoint)
 	c.api = adapting{graphql.NewClient(endpoint.String(), doer{c}), &c.documents}
 	return c, nil
@@ -163,6 +173,9 @@ func (d doer) Do(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	if resp.StatusCode == http.StatusOK {
+		d.c.learn(strings.Split(resp.Header.Get(muster.ServersHeader), ","))
+	}
 	resp.Body = http.MaxBytesReader(nil, resp.Body, maxAnswer)
 	return resp, nil
 }
@@ -196,7 +209,10 @@ func repeat[T any](ctx context.Context, c *Client, do call[T]) (*T, error) {
 	var last error
 	answer, err := backoff.Retry(ctx, func() (*T, error) {
 		answer, err := once(ctx, c, do)
-		if last = err; err != nil && (muster.CodeOf(err) != muster.Unavailable || isOfPull(err)) {
+		if last == nil || ctx.Err() == nil { // an attempt that was cut short says less than the one before
+			last = err
+		}
+		if err != nil && (muster.CodeOf(err) != muster.Unavailable || isOfPull(err)) {
 			return nil, backoff.Permanent(err)
 		}
 		return answer, err

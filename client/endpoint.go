@@ -90,7 +90,7 @@ func (c *Client) route(request *http.Request) (*http.Response, error) {
 
 // exchange sends a request. Redirects and web pages are errors.
 func (c *Client) exchange(request *http.Request) (*http.Response, error) {
-	response, err := c.httpClient().Do(request)
+	response, err := c.sendToAny(request)
 	if err != nil {
 		return nil, err
 	}

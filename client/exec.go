@@ -58,6 +58,7 @@ func (c *Client) Exec(ctx context.Context, id muster.InstanceID, request muster.
 
 // dialExec opens the WebSocket of a session.
 func (c *Client) dialExec(ctx context.Context, path string) (*websocket.Conn, error) {
+	c.findServer(ctx) // a command is never sent twice
 	api, err := c.locate(ctx)
 	if err != nil {
 		return nil, err

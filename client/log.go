@@ -106,7 +106,7 @@ type operation struct {
 // pull subscribes on a separate connection and calls each for every result. It returns nil when the subscription is
 // complete. Nothing is read while each runs.
 func pull[T any](ctx context.Context, c *Client, what operation, each func(*T) error) error {
-	s, err := c.open(ctx)
+	s, err := c.open(ctx, what.beatsOf != "")
 	if err != nil {
 		return err
 	}

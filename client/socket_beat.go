@@ -51,7 +51,8 @@ func (b *beatSocket) begin() (string, chan message) {
 // heartbeat returns the answer, or nil if the heartbeat has to be sent by HTTP.
 func (b *beatSocket) heartbeat(ctx context.Context, input muster.HeartbeatInput) *muster.Beat {
 	payload, err := json.Marshal(map[string]any{
-		"operationName": "Heartbeat", "query": operations.Heartbeat_Operation, "variables": map[string]any{"input": input},
+		"operationName": "Heartbeat", "query": operations.Heartbeat_Operation,
+		"variables": map[string]any{"input": input},
 	})
 	if err != nil {
 		return nil

@@ -44,7 +44,9 @@ type stream struct {
 	paused time.Time   // end of the last long pause between reads; zero: none
 
 	subscribed subscribed
-	other      func(message) // receives the messages of other operations; nil: there are none
+	other      func(message)   // receives the messages of other operations; nil: there are none
+	stay       context.Context // ends when the client moves to another server
+	trust      func()          // ends the checks of the server
 	writing    sync.Mutex
 	closed     chan struct{}
 }
@@ -64,12 +66,20 @@ type message struct {
 }
 
 // open connects and waits for the server's acknowledgement.
-func (c *Client) open(ctx context.Context) (*stream, error) {
-	conn, err := c.dial(ctx)
+//
+// The connection ends when the client moves to another server. Unless it carries heartbeats, which show a silent
+// server by themselves, the client checks the server while it is open.
+func (c *Client) open(ctx context.Context, carriesBeats bool) (*stream, error) {
+	conn, stay, err := c.dialAny(ctx)
 	if err != nil {
 		return nil, err
 	}
 	s := &stream{client: c, conn: conn, took: time.Now(), closed: make(chan struct{})}
+	every := suspectAfter
+	if carriesBeats {
+		every = 0
+	}
+	s.stay, s.trust = stay, c.suspect(stay, every, func() { _ = conn.Close() })
 	conn.SetReadLimit(maxMessage)
 	_ = conn.SetReadDeadline(time.Now().Add(c.options.Timeout)) // for the acknowledgement
 	// The end of ctx unblocks the reader with a deadline instead of closing the connection, so that a closing handshake
@@ -80,6 +90,24 @@ func (c *Client) open(ctx context.Context) (*stream, error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+// dialAny opens the WebSocket, at another server if the client moves meanwhile. The context ends with the next move.
+func (c *Client) dialAny(ctx context.Context) (*websocket.Conn, context.Context, error) {
+	for moves := 0; ; moves++ {
+		stay, known := c.servers.present()
+		dialing, abort := context.WithCancel(ctx)
+		stop := c.suspect(stay, suspectAfter, abort)
+		conn, err := c.dial(dialing)
+		stop()
+		abort()
+		if err != nil {
+			c.findServer(ctx)
+		}
+		if err == nil || stay.Err() == nil || moves == len(known) {
+			return conn, stay, err
+		}
+	}
 }
 
 // dial opens the WebSocket within Options.Timeout.
@@ -291,6 +319,10 @@ func (s *stream) read(ctx context.Context) (message, error) {
 		if kind != websocket.TextMessage || json.Unmarshal(text, &m) != nil {
 			return message{}, s.foreign(message{Type: "unreadable"})
 		}
+		var notice struct{ Servers []string }
+		if m.Type == "pong" && json.Unmarshal(m.Payload, &notice) == nil && notice.Servers != nil {
+			s.client.learn(notice.Servers)
+		}
 		if m.Type != "ping" {
 			return m, nil
 		}
@@ -311,6 +343,10 @@ func (s *stream) receive() (kind int, text []byte, err error) {
 	s.took = time.Now()
 	if err == nil {
 		return kind, text, nil
+	}
+	if s.stay.Err() != nil {
+		return 0, nil, &lostError{muster.Errorf(muster.Unavailable,
+			"the server was not ready, so the client has moved to %s", s.client.address().Host)}
 	}
 	err = s.client.closed(err)
 	if _, lost := errors.AsType[*lostError](err); lost && s.took.Sub(s.paused) < silence {
@@ -338,6 +374,7 @@ func (s *stream) foreign(m message) error {
 // close sends a close message if the connection still works, and releases all resources.
 func (s *stream) close() {
 	s.stop()
+	s.trust()
 	close(s.closed)
 	goodbye := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
 	_ = s.conn.WriteControl(websocket.CloseMessage, goodbye, time.Now().Add(time.Second))

@@ -125,7 +125,7 @@ func (c *Client) watch(ctx context.Context, what subscription, o WatchOptions, e
 
 // connection follows the subscription on one connection. It returns a *lostError if a new connection can succeed.
 func (w *watcher) connection(ctx context.Context) error {
-	s, err := w.client.open(ctx)
+	s, err := w.client.open(ctx, false)
 	if err != nil {
 		return err
 	}

@@ -87,6 +87,9 @@ func (r *Registry) conditions(v View) []*muster.Condition {
 		}
 	}
 	out = append(out, volumeConditions(v, r.opts.Now())...)
+	if c := r.serversCondition(); c != nil {
+		out = append(out, c)
+	}
 	if c := r.disk.condition(); c != nil {
 		out = append(out, c)
 	}

@@ -21,6 +21,7 @@ type Deps struct {
 	Backups      Backups      // nil: no backups
 	Uploads      Uploads      // nil: the uploads that services name are not checked
 	ImageSource  ImageSource  // nil: no image is pulled
+	Servers      Servers      // nil: none are listed
 	Logins       Logins       // required with ImageSource
 	// HasVolumeTarget reports that the server has a place for the backups of volumes.
 	HasVolumeTarget bool

@@ -53,6 +53,9 @@ func wholeCluster(ctx context.Context) error {
 // speaker returns the node of a calling agent. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it must stop;
 // FORBIDDEN: the key belongs to another node.
 func (r *Registry) speaker(ctx context.Context, v View, uid muster.NodeUID, incarnation int64) (*muster.Node, error) {
+	if err := r.Leading(); err != nil {
+		return nil, err
+	}
 	n := v.NodeByUID(uid)
 	if n != nil {
 		if err := ownNode(ctx, n.ID, n.UID); err != nil {

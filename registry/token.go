@@ -41,11 +41,15 @@ func (r *Registry) CreateJoinToken(ctx context.Context, in muster.CreateJoinToke
 	if err := in.Validate(); err != nil {
 		return nil, "", 0, err
 	}
+	if err := wholeCluster(ctx); in.Server && err != nil {
+		return nil, "", 0, err
+	}
 	secret := auth.NewSecret()
 	now := state.Stamp(r.opts.Now())
 	revision, err = r.mutate(ctx, func(v View, w *Writes) error {
 		t = &muster.JoinToken{
 			ID: muster.TokenIDOf(v.Meta().Sequences[muster.TokenSequence] + 1), Hash: auth.Hash(secret), Role: in.Role,
+			Server: in.Server,
 			Labels: orEmpty(in.Labels), Uses: 1, Used: []muster.TokenUse{}, CreatedAt: now,
 			CreatedBy: muster.PrincipalOf(ctx).Name, ExpiresAt: now.Add(muster.DefaultTokenTTL),
 		}
@@ -106,6 +110,10 @@ func (r *Registry) JoinNode(ctx context.Context, in muster.JoinNodeInput) (*must
 		if t == nil {
 			return muster.Errorf(muster.Unauthenticated,
 				"the join token was revoked: create a new one with muster token create")
+		}
+		if t.Server {
+			return muster.Errorf(muster.Forbidden, "the join token %s is for a server: use it with muster server "+
+				"--join-server, and create one for this agent with muster token create", t.ID)
 		}
 		var err error
 		if issued, err = r.reissued(v, w, t, newcomer{in.NodeID, machine, secret}); issued != nil || err != nil {

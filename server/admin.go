@@ -21,31 +21,31 @@ func AdminKeyFile(dataDir string) string { return filepath.Join(dataDir, adminKe
 // ensureAdminKey creates the first ADMIN key and its file. If the file is missing, or its key is unknown because the
 // database is new, it creates another key only if no usable ADMIN key exists, or if the first one was never used and
 // therefore lost.
-func (s *Server) ensureAdminKey(ctx context.Context) error {
-	path := AdminKeyFile(s.options.DataDir)
-	if s.options.NewAdminKey {
-		text, err := s.registry.RecoverAdminKey(ctx, adminKeyName)
+func (t *term) ensureAdminKey(ctx context.Context) error {
+	path := AdminKeyFile(t.options.DataDir)
+	if t.options.NewAdminKey {
+		text, err := t.registry.RecoverAdminKey(ctx, adminKeyName)
 		if err != nil {
 			return err
 		}
-		return s.keepAdminKey(path, text)
+		return t.keepAdminKey(path, text)
 	}
 	old, err := keyfile.Read(path)
 	there := err == nil
 	switch {
-	case there && s.registry.Opens(string(old)):
+	case there && t.registry.Opens(string(old)):
 		return nil
 	case !there && !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	text, err := s.registry.EnsureAdminKey(ctx, adminKeyName)
+	text, err := t.registry.EnsureAdminKey(ctx, adminKeyName)
 	if err == nil && text == "" && there {
-		s.log.Warn("the access key in the file is not valid for this server, but others exist: delete the file, or write a valid key into it", "file", path)
+		t.log.Warn("the access key in the file is not valid for this server, but others exist: delete the file, or write a valid key into it", "file", path)
 	}
 	if err != nil || text == "" {
 		return err
 	}
-	return s.keepAdminKey(path, text)
+	return t.keepAdminKey(path, text)
 }
 
 func (s *Server) keepAdminKey(path, text string) error {

@@ -22,11 +22,11 @@ const public muster.Access = ""
 
 // authenticator resolves the caller of a request.
 type authenticator struct {
-	s        *Server
+	s        *term
 	throttle *auth.Throttle
 }
 
-func newAuthenticator(s *Server) *authenticator {
+func newAuthenticator(s *term) *authenticator {
 	return &authenticator{s: s, throttle: auth.NewThrottle(auth.ThrottleOptions{})}
 }
 

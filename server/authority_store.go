@@ -62,6 +62,35 @@ func (a *authority) open(ctx context.Context, cluster string, replace bool) erro
 	return a.save(ctx, ca)
 }
 
+// follow activates the authority in the database of one of several servers, or that in the file until there is one.
+// It does not write to the database.
+func (a *authority) follow(ctx context.Context, cluster string) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	ca, err := a.stored(ctx, cluster)
+	if err == nil && ca == nil {
+		ca, err = a.inFile(cluster, false)
+	}
+	switch {
+	case err != nil:
+		return err
+	case ca == nil:
+		return muster.Errorf(muster.Conflict, "%s is missing: remove this server with muster server remove, empty its "+
+			"data directory, and join again", a.path())
+	case a.ca != nil && a.ca.Pin() == ca.Pin():
+		return nil
+	}
+	a.ca, a.own = ca, nil
+	text, err := ca.Encode()
+	if err == nil {
+		err = errors.Join(os.MkdirAll(a.dir, 0o755), a.writeFiles(ca, text))
+	}
+	if err != nil {
+		a.log.Warn("the files of the certificate authority were not written", "err", err)
+	}
+	return nil
+}
+
 // find returns the authority of the cluster, or nil if there is none yet.
 func (a *authority) find(ctx context.Context, cluster string) (*auth.CA, error) {
 	stored, err := a.stored(ctx, cluster)

@@ -34,22 +34,22 @@ func (b *snapshot) close() error {
 }
 
 // snapshot copies the database and verifies the copy.
-func (s *Server) snapshot(ctx context.Context, images bool) (*snapshot, error) {
-	dir, err := os.MkdirTemp(s.options.DataDir, backupTemp)
+func (t *term) snapshot(ctx context.Context, images bool) (*snapshot, error) {
+	dir, err := os.MkdirTemp(t.options.DataDir, backupTemp)
 	if err != nil {
 		return nil, muster.Errorf(muster.Unavailable,
 			"there is not enough disk space for a temporary copy of the database: %w", err)
 	}
 	b := &snapshot{dir: dir}
-	if err := s.copyInto(ctx, b, images); err != nil {
+	if err := t.copyInto(ctx, b, images); err != nil {
 		return nil, errors.Join(err, b.close())
 	}
 	return b, nil
 }
 
-func (s *Server) copyInto(ctx context.Context, b *snapshot, images bool) error {
+func (t *term) copyInto(ctx context.Context, b *snapshot, images bool) error {
 	path, at := filepath.Join(b.dir, store.FileName), time.Now().UTC()
-	if err := s.store.Snapshot(ctx, path); err != nil {
+	if err := t.store.Snapshot(ctx, path); err != nil {
 		return err
 	}
 	state, err := store.Examine(ctx, path)
@@ -57,7 +57,7 @@ func (s *Server) copyInto(ctx context.Context, b *snapshot, images bool) error {
 		return err
 	}
 	b.manifest = backup.Manifest{
-		Version: s.options.Version, CreatedAt: at, Cluster: state.ClusterUID, Revision: state.Head.Revision,
+		Version: t.options.Version, CreatedAt: at, Cluster: state.ClusterUID, Revision: state.Head.Revision,
 		Instances: len(state.Instances), Services: len(state.Services), Keys: len(state.Keys),
 		Images: []string{}, ImagesLeftOut: []string{},
 	}
@@ -69,13 +69,13 @@ func (s *Server) copyInto(ctx context.Context, b *snapshot, images bool) error {
 	if err := b.add(path); err != nil {
 		return err
 	}
-	if err := b.add(AdminKeyFile(s.options.DataDir)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := b.add(AdminKeyFile(t.options.DataDir)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	if err := s.addUploads(ctx, b, state); err != nil {
+	if err := t.addUploads(ctx, b, state); err != nil {
 		return err
 	}
-	return b.addImages(s.images.Files, state, images)
+	return b.addImages(t.images.Files, state, images)
 }
 
 // add opens a file now, so that its content does not change before the backup is written.
@@ -186,40 +186,40 @@ func (c *cancelable) Read(p []byte) (int, error) {
 
 // getBackup sends a backup: GET /backup?images=true. An error after the first byte closes the connection, so clients
 // have to verify the backup with backup.Read.
-func (s *Server) getBackup() http.Handler {
+func (t *term) getBackup() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		began, by := time.Now(), muster.PrincipalOf(r.Context())
 		control := http.NewResponseController(w)
 		_ = control.SetWriteDeadline(time.Now().Add(snapshotTime + imageStall))
-		b, err := s.snapshotFor(r)
+		b, err := t.snapshotFor(r)
 		if err != nil {
-			s.registry.AuditRefused(by, err)
-			s.refuseTransfer(w, err)
+			t.registry.AuditRefused(by, err)
+			t.refuseTransfer(w, err)
 			return
 		}
 		defer func() { _ = b.close() }()
 		w.Header().Set("Content-Type", "application/zstd")
-		out := &counted{to: &download{ResponseWriter: w, s: s, by: by, control: control}}
+		out := &counted{to: &download{ResponseWriter: w, s: t, by: by, control: control}}
 		if err := b.write(r.Context(), out); err != nil {
-			s.log.Warn("a backup download was interrupted", "key", by.Key, "bytes", out.n, "err", err)
+			t.log.Warn("a backup download was interrupted", "key", by.Key, "bytes", out.n, "err", err)
 			panic(http.ErrAbortHandler) // closes the connection, which is the only way to signal the error
 		}
-		s.log.Info("a backup was sent", "key", by.Key,
+		t.log.Info("a backup was sent", "key", by.Key,
 			"revision", b.manifest.Revision, "bytes", out.n, "took", time.Since(began))
-		s.backups.note(r.Context(), &muster.Backup{At: b.manifest.CreatedAt, Revision: b.manifest.Revision, Size: out.n, Target: "muster backup create"})
+		t.backups.note(r.Context(), &muster.Backup{At: b.manifest.CreatedAt, Revision: b.manifest.Revision, Size: out.n, Target: "muster backup create"})
 	})
 }
 
 // snapshotTime limits the time to copy the database.
 const snapshotTime = 10 * time.Minute
 
-func (s *Server) snapshotFor(r *http.Request) (*snapshot, error) {
+func (t *term) snapshotFor(r *http.Request) (*snapshot, error) {
 	if err := wholeCluster(muster.PrincipalOf(r.Context())); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), snapshotTime)
 	defer cancel()
-	return s.snapshot(ctx, r.URL.Query().Get("images") == "true")
+	return t.snapshot(ctx, r.URL.Query().Get("images") == "true")
 }
 
 // counted counts the bytes that are written.

@@ -26,7 +26,7 @@ const (
 
 // backups writes scheduled backups and tracks the last completed one.
 type backups struct {
-	s      *Server
+	s      *term
 	target backup.Target // nil: no schedule
 
 	mu      sync.Mutex

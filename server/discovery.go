@@ -16,9 +16,9 @@ import (
 // /discovery/prometheus?cluster=&protocol=&service=&address=. With include=unhealthy it adds services that are not
 // stable and gives every target the label muster_health. It responds with 503 until the feed has been read once, so
 // that Prometheus retains its previous targets.
-func (s *Server) prometheus() http.Handler {
+func (t *term) prometheus() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, err := s.targets(r)
+		body, err := t.targets(r)
 		if err != nil {
 			refuseDiscovery(w, err)
 			return
@@ -54,7 +54,7 @@ func discoveryParameters() []string {
 	return []string{"cluster", "protocol", "service", "address", "include"}
 }
 
-func (s *Server) targets(r *http.Request) ([]byte, error) {
+func (t *term) targets(r *http.Request) ([]byte, error) {
 	q := r.URL.Query()
 	for name := range q {
 		if !slices.Contains(discoveryParameters(), name) {
@@ -67,7 +67,7 @@ func (s *Server) targets(r *http.Request) ([]byte, error) {
 		return nil, muster.InvalidField("include", "%q is not supported; use unhealthy, or omit the parameter", include)
 	}
 	f := muster.RegistrationFilter{Cluster: q.Get("cluster"), Protocol: q.Get("protocol"), Service: q.Get("service"), Address: q.Get("address")}
-	found, err := s.registry.Registrations(f, false)
+	found, err := t.registry.Registrations(f, false)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (s *Server) targets(r *http.Request) ([]byte, error) {
 		targets = append(targets, t)
 	}
 	if all {
-		withheld, err := s.registry.Withheld(f)
+		withheld, err := t.registry.Withheld(f)
 		if err != nil {
 			return nil, err
 		}

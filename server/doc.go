@@ -4,6 +4,9 @@
 // leaves nothing behind. When its context ends, Run stops accepting connections, ends subscriptions, waits for running
 // requests and stops the registry, which flushes its state. Close then releases the store and its lock.
 //
+// The port outlives the registry. Of several servers, only the leader runs one, in a term; the others forward requests
+// to it. See package quorum.
+//
 // The server refuses requests for unknown host names, which prevents DNS rebinding. Connections from other machines use
 // TLS unless the settings explicitly disable it. Every route declares its access level. Certificates and authorities
 // are replaced without closing connections.

@@ -61,26 +61,26 @@ var (
 
 // exec runs a command in an instance: GET /exec/{instance} as a WebSocket. The first message has the command, all
 // others are its streams.
-func (s *Server) exec() http.Handler {
+func (t *term) exec() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Context()))
 		defer cancel(nil)
 		p := muster.PrincipalOf(r.Context())
 		defer atExpiry(p, func() { cancel(errCallerExpelled) })()
-		id, session, err := s.execs.begin(p, cancel)
+		id, session, err := t.execs.begin(p, cancel)
 		if err != nil {
 			refuseCaller(w, err)
 			return
 		}
-		defer s.execs.end(id)
-		caller, err := s.upgradeExec(w, r, execSuspended, muster.ExecFlowProtocol, muster.ExecProtocol)
+		defer t.execs.end(id)
+		caller, err := t.upgradeExec(w, r, execSuspended, muster.ExecFlowProtocol, muster.ExecProtocol)
 		if err != nil {
 			return // upgradeExec has responded
 		}
 		defer func() { _ = caller.Close() }()
 		session.flow.Store(caller.Subprotocol() == muster.ExecFlowProtocol)
-		if err := s.execOver(ctx, r.PathValue("instance"), id, session, caller); err != nil {
-			s.registry.AuditRefused(p, err)
+		if err := t.execOver(ctx, r.PathValue("instance"), id, session, caller); err != nil {
+			t.registry.AuditRefused(p, err)
 			farewell(caller, err)
 		}
 	})
@@ -104,7 +104,7 @@ func atExpiry(p muster.Principal, f func()) (stop func()) {
 }
 
 // execOver requests a connection from the agent and relays messages between it and the caller.
-func (s *Server) execOver(ctx context.Context, instance, id string, session *execSession, caller *websocket.Conn) error {
+func (t *term) execOver(ctx context.Context, instance, id string, session *execSession, caller *websocket.Conn) error {
 	request, err := readExecRequest(caller)
 	if err != nil {
 		return err
@@ -112,20 +112,20 @@ func (s *Server) execOver(ctx context.Context, instance, id string, session *exe
 	request.Session = id
 	asked, cancel := context.WithTimeout(ctx, execAsk)
 	defer cancel()
-	node, err := s.registry.Exec(asked, muster.InstanceID(instance), request)
+	node, err := t.registry.Exec(asked, muster.InstanceID(instance), request)
 	if ended := endedByKey(ctx); ended != nil {
 		return ended
 	}
 	if err != nil {
 		return err
 	}
-	s.execs.expect(session, node)
+	t.execs.expect(session, node)
 	select {
 	case agent := <-session.came:
 		defer atExpiry(agent.by, func() { session.end(errAgentExpelled) })()
-		s.execs.bind(session, agent.by)
-		s.execs.expel(s.registry.Admitted) // the key may have become invalid before bind
-		join(ctx, &execPeer{Conn: caller}, &execPeer{Conn: agent.conn}, s.options.ping())
+		t.execs.bind(session, agent.by)
+		t.execs.expel(t.registry.Admitted) // the key may have become invalid before bind
+		join(ctx, &execPeer{Conn: caller}, &execPeer{Conn: agent.conn}, t.options.ping())
 		return nil
 	case <-asked.Done():
 		if ended := endedByKey(ctx); ended != nil {
@@ -147,10 +147,10 @@ func readExecRequest(caller *websocket.Conn) (request muster.ExecRequest, err er
 }
 
 // execAgent accepts the connection of an agent for the streams of a command: GET /exec/sessions/{session}.
-func (s *Server) execAgent() http.Handler {
+func (t *term) execAgent() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p := muster.PrincipalOf(r.Context())
-		session := s.execs.find(r.PathValue("session"), p)
+		session := t.execs.find(r.PathValue("session"), p)
 		if session == nil {
 			writeError(w, muster.Errorf(muster.NotFound, "the session does not exist or has ended"))
 			return
@@ -159,11 +159,11 @@ func (s *Server) execAgent() http.Handler {
 		if session.flow.Load() {
 			protocols = []string{muster.ExecFlowProtocol, muster.ExecProtocol}
 		}
-		agent, err := s.upgradeExec(w, r, 0, protocols...)
+		agent, err := t.upgradeExec(w, r, 0, protocols...)
 		if err != nil {
 			return
 		}
-		if err := s.execs.handOver(r.PathValue("session"), execAgent{agent, p}); err != nil {
+		if err := t.execs.handOver(r.PathValue("session"), execAgent{agent, p}); err != nil {
 			farewell(agent, err)
 			_ = agent.Close()
 		}
@@ -172,9 +172,9 @@ func (s *Server) execAgent() http.Handler {
 
 // upgradeExec upgrades a request to a WebSocket. The connection ends when the peer stays silent, or, if its machine
 // still responds, after it was silent for the time that it may be suspended.
-func (s *Server) upgradeExec(w http.ResponseWriter, r *http.Request, suspended time.Duration, protocols ...string) (*websocket.Conn, error) {
-	upgrader := websocket.Upgrader{Subprotocols: protocols, CheckOrigin: s.transport.SameOrigin}
-	alive := keepalive.Options{Silence: s.options.ping() * 5 / 2, Suspended: suspended}
+func (t *term) upgradeExec(w http.ResponseWriter, r *http.Request, suspended time.Duration, protocols ...string) (*websocket.Conn, error) {
+	upgrader := websocket.Upgrader{Subprotocols: protocols, CheckOrigin: t.transport.SameOrigin}
+	alive := keepalive.Options{Silence: t.options.ping() * 5 / 2, Suspended: suspended}
 	return upgrader.Upgrade(&keepalive.Hijacker{ResponseWriter: w, Options: alive}, r, http.Header{})
 }
 

@@ -11,18 +11,19 @@ import (
 )
 
 // graphql creates the GraphQL handler. It also refuses requests from web pages of other origins.
-func (s *Server) graphql() *transport.Handler {
-	return transport.New(graph.NewSchema(s.registry), s.hub, transport.Options{
-		Logger:          s.log,
-		Authenticate:    s.auth.authenticate,
-		Admitted:        s.registry.Admitted,
-		Origins:         s.options.AllowedOrigins,
-		AroundResponses: []graphql.ResponseMiddleware{graph.Loaders(s.registry)},
-		Shortcuts:       graph.Shortcuts(s.registry),
-		Limits:          s.options.Limits,
-		OperationTime:   s.options.OperationTime,
-		Ping:            s.options.ping(),
-		Silence:         2 * s.options.PingInterval,
+func (t *term) graphql() *transport.Handler {
+	return transport.New(graph.NewSchema(t.registry), t.hub, transport.Options{
+		Logger:          t.log,
+		Authenticate:    t.auth.authenticate,
+		Admitted:        t.registry.Admitted,
+		Ready:           t.registry.Leading,
+		Origins:         t.options.AllowedOrigins,
+		AroundResponses: []graphql.ResponseMiddleware{graph.Loaders(t.registry)},
+		Shortcuts:       graph.Shortcuts(t.registry),
+		Limits:          t.options.Limits,
+		OperationTime:   t.options.OperationTime,
+		Ping:            t.options.ping(),
+		Silence:         2 * t.options.PingInterval,
 	})
 }
 

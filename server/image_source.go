@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"log/slog"
 	"time"
 
 	"github.com/muster-cloud/muster"
@@ -15,7 +14,7 @@ import (
 // imageSource implements registry.ImageSource: it pulls from OCI registries into the store of images.
 type imageSource struct {
 	*images.Store
-	log *slog.Logger
+	t *term
 }
 
 func openRepository(ctx context.Context, reference string, login muster.RegistryLogin) (*oci.Repository, error) {
@@ -42,10 +41,13 @@ func (s imageSource) Pull(ctx context.Context, order registry.PullOrder) error {
 		return err
 	}
 	defer kept.Release()
+	if err := s.t.members.spread(ctx); err != nil {
+		return err
+	}
 	if err := order.Keep(kept.Image()); err != nil {
 		return err
 	}
-	s.log.Info("an image was pulled", "reference", order.Reference, "digest", kept.Digest, "took", time.Since(began))
+	s.t.log.Info("an image was pulled", "reference", order.Reference, "digest", kept.Digest, "took", time.Since(began))
 	return nil
 }
 

@@ -53,18 +53,18 @@ func (s *Server) openImages() (err error) {
 
 // putImage imports an image: PUT /images/NAME?source=TEXT with the archive as the body. The checksum can be sent in
 // Content-Digest (RFC 9530) as a header or trailer. The response is the image as JSON.
-func (s *Server) putImage() http.Handler {
+func (t *term) putImage() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		image, err := s.importImage(r.Context(), w, r)
+		image, err := t.importImage(r.Context(), w, r)
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(imageStall))
 		if err != nil {
-			s.registry.AuditRefused(muster.PrincipalOf(r.Context()), err)
-			s.refuseTransfer(w, err)
+			t.registry.AuditRefused(muster.PrincipalOf(r.Context()), err)
+			t.refuseTransfer(w, err)
 			return
 		}
 		body, err := json.Marshal(image)
 		if err != nil {
-			s.refuseTransfer(w, err)
+			t.refuseTransfer(w, err)
 			return
 		}
 		w.Header().Set("Content-Type", "application/json; charset=utf-8")
@@ -72,7 +72,7 @@ func (s *Server) putImage() http.Handler {
 	})
 }
 
-func (s *Server) importImage(ctx context.Context, w http.ResponseWriter, r *http.Request) (*muster.Image, error) {
+func (t *term) importImage(ctx context.Context, w http.ResponseWriter, r *http.Request) (*muster.Image, error) {
 	name := r.PathValue("name")
 	if err := wholeCluster(muster.PrincipalOf(ctx)); err != nil { // before the body is read
 		return nil, err
@@ -81,18 +81,21 @@ func (s *Server) importImage(ctx context.Context, w http.ResponseWriter, r *http
 		return nil, err
 	}
 	began := time.Now()
-	body := &incoming{s: s, by: muster.PrincipalOf(ctx), from: r.Body, control: http.NewResponseController(w), sum: sha256.New()}
+	body := &incoming{s: t, by: muster.PrincipalOf(ctx), from: r.Body, control: http.NewResponseController(w), sum: sha256.New()}
 	defer body.watch()()
-	kept, err := s.images.Import(ctx, body, func() error { return body.check(r) })
+	kept, err := t.images.Import(ctx, body, func() error { return body.check(r) })
 	if err != nil {
 		return nil, err
 	}
 	defer kept.Release()
+	if err := t.members.spread(ctx); err != nil {
+		return nil, err
+	}
 	imported := kept.Image()
 	imported.Name, imported.Source = name, r.URL.Query().Get("source")
-	image, _, err := s.registry.PutImage(ctx, imported)
+	image, _, err := t.registry.PutImage(ctx, imported)
 	if err == nil {
-		s.log.Info("an image was imported", "image", name, "digest", kept.Digest, "took", time.Since(began))
+		t.log.Info("an image was imported", "image", name, "digest", kept.Digest, "took", time.Since(began))
 	}
 	return image, err
 }
@@ -100,7 +103,7 @@ func (s *Server) importImage(ctx context.Context, w http.ResponseWriter, r *http
 // incoming reads the body of an import or upload and computes its checksum. It ends when the client's access key
 // becomes invalid.
 type incoming struct {
-	s       *Server
+	s       *term
 	by      muster.Principal
 	from    io.Reader
 	control *http.ResponseController
@@ -175,10 +178,10 @@ func (u *incoming) check(r *http.Request) error {
 }
 
 // refuseTransfer responds with an error. Internal errors are logged and replaced with a general message.
-func (s *Server) refuseTransfer(w http.ResponseWriter, err error) {
+func (t *term) refuseTransfer(w http.ResponseWriter, err error) {
 	known, ok := errors.AsType[*muster.Error](err)
 	if !ok {
-		s.log.Error("the transfer of a file failed", "err", err)
+		t.log.Error("the transfer of a file failed", "err", err)
 		known = muster.Errorf(muster.Internal, "internal error: see the server's log")
 	}
 	w.Header().Set("Connection", "close") // do not read the rest of an upload
@@ -191,12 +194,16 @@ func (s *Server) refuseTransfer(w http.ResponseWriter, err error) {
 
 // getImage sends an archive, or the manifest or a layer of an OCI image:
 // GET /images/blobs/DIGEST, with support for ranges.
-func (s *Server) getImage() http.Handler {
+func (t *term) getImage() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		digest := r.PathValue("digest")
-		f, err := s.images.Open(digest)
+		f, err := t.images.Open(digest)
+		if muster.CodeOf(err) == muster.NotFound {
+			t.members.gathered(r.Context())
+			f, err = t.images.Open(digest)
+		}
 		if err != nil {
-			s.refuseTransfer(w, err)
+			t.refuseTransfer(w, err)
 			return
 		}
 		defer f.Close()
@@ -205,20 +212,20 @@ func (s *Server) getImage() http.Handler {
 			kind = "application/zstd"
 		}
 		w.Header().Set("Content-Type", kind)
-		s.send(w, r, f, digest)
+		t.send(w, r, f, digest)
 	})
 }
 
-func (s *Server) send(w http.ResponseWriter, r *http.Request, f *os.File, digest string) {
+func (t *term) send(w http.ResponseWriter, r *http.Request, f *os.File, digest string) {
 	w.Header().Set("ETag", `"`+digest+`"`)
-	http.ServeContent(&download{ResponseWriter: w, s: s, by: muster.PrincipalOf(r.Context()), control: http.NewResponseController(w)}, r, "", time.Time{}, f)
+	http.ServeContent(&download{ResponseWriter: w, s: t, by: muster.PrincipalOf(r.Context()), control: http.NewResponseController(w)}, r, "", time.Time{}, f)
 }
 
 // download writes an archive. It ends when the client accepts no data, its access key becomes invalid, or the server
 // stops.
 type download struct {
 	http.ResponseWriter
-	s       *Server
+	s       *term
 	by      muster.Principal
 	control *http.ResponseController
 }
@@ -237,18 +244,18 @@ func (d *download) Write(p []byte) (int, error) {
 }
 
 // sweepFiles periodically deletes archives that no image and no instance needs, and unused uploads.
-func (s *Server) sweepFiles(ctx context.Context) error {
+func (t *term) sweepFiles(ctx context.Context) error {
 	tick := time.NewTicker(imageSweep)
 	defer tick.Stop()
 	for {
-		if s.registry.Ready() == nil {
-			s.sweepUploads(ctx)
-			removed, err := s.images.Sweep(s.registry.ImageDigests)
+		if t.registry.Ready() == nil {
+			t.sweepUploads(ctx)
+			removed, err := t.images.Sweep(t.registry.ImageDigests)
 			if err != nil {
-				s.log.Warn("an unused archive could not be deleted; retrying", "err", err)
+				t.log.Warn("an unused archive could not be deleted; retrying", "err", err)
 			}
 			for _, digest := range removed {
-				s.log.Info("an unused archive was deleted", "digest", digest)
+				t.log.Info("an unused archive was deleted", "digest", digest)
 			}
 		}
 		select {
@@ -259,8 +266,8 @@ func (s *Server) sweepFiles(ctx context.Context) error {
 	}
 }
 
-// architectures asks the registry, which is opened after the images.
+// architectures asks the registry of the present term.
 type architectures struct{ s *Server }
 
 // Architectures returns those of the cluster's nodes.
-func (a architectures) Architectures() []string { return a.s.registry.Architectures() }
+func (a architectures) Architectures() []string { return a.s.current.Load().registry.Architectures() }

@@ -3,6 +3,8 @@ package server_test
 import (
 	"fmt"
 	"strings"
+
+	"github.com/muster-cloud/muster/server"
 )
 
 // plain is a field whose arguments are the same each time.
@@ -91,6 +93,7 @@ func queries() map[string]rule {
 		"whoami":                 only(strings.Replace(everybody, joining, "", 1), plain(`whoami { id }`)),
 		"accessKeys":             only(admin, plain(`accessKeys { totalCount }`)),
 		"joinTokens":             only(admin, plain(`joinTokens { id }`)),
+		"servers":                reading(plain(`servers { name }`), nil, ""),
 		"certificateAuthorities": reading(plain(`certificateAuthorities { pin }`), nil, ""),
 		"auditLog":               only(admin, plain(`auditLog { pageInfo { hasNextPage } }`)),
 		"assignments":            ofAgents(`assignments(uid: %q, incarnation: 1) { epoch }`),
@@ -217,7 +220,10 @@ func mutations() map[string]rule {
 		"rotateAccessKey":            only(admin, each(`rotateAccessKey(input: {id: %q}) { revision }`, newKey)),
 		"verifyFeed":                 only(admin, plain(`verifyFeed(input: {}) { findings { subject } }`)),
 		"rotateCertificateAuthority": only(admin, plain(`rotateCertificateAuthority(input: {}) { revision }`)),
-		"createJoinToken":            only(admin, plain(`createJoinToken(input: {}) { revision }`)),
+		"removeServer": only(admin, each(`removeServer(input: {name: %q}) { revision }`, func(*town) string {
+			return server.Defaults().Several.Name
+		})),
+		"createJoinToken": only(admin, plain(`createJoinToken(input: {}) { revision }`)),
 		"revokeJoinToken": only(admin, each(`revokeJoinToken(input: {id: %q}) { revision }`, func(w *town) string {
 			return idOf(w.must(admin, `mutation { createJoinToken(input: {}) { text } }`, "createJoinToken", "text"))
 		})),

@@ -2,6 +2,7 @@ package server
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -23,12 +24,12 @@ type metric struct {
 }
 
 // metrics serves the metrics of the server and of its process.
-func (s *Server) metrics() http.Handler {
+func (t *term) metrics() http.Handler {
 	own := prometheus.NewRegistry()
 	own.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		newCollector(s.metricList()),
+		newCollector(t.metricList()),
 	)
 	all := promhttp.HandlerFor(own, promhttp.HandlerOpts{Registry: own})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -41,12 +42,12 @@ func (s *Server) metrics() http.Handler {
 }
 
 // metricList returns all metrics of muster.
-func (s *Server) metricList() []metric {
-	return append(s.ownMetrics(), s.discovery.metrics()...)
+func (t *term) metricList() []metric {
+	return slices.Concat(t.ownMetrics(), t.discovery.metrics(), t.members.metrics())
 }
 
-func (s *Server) ownMetrics() []metric {
-	stats, follow, serve := s.registry.Stats, s.hub.Stats, s.transport.Stats
+func (t *term) ownMetrics() []metric {
+	stats, follow, serve := t.registry.Stats, t.hub.Stats, t.transport.Stats
 	return []metric{
 		counter("muster_registry_commits_total", "Database transactions.", func() int64 { return stats().Commits }),
 		counter("muster_registry_mutations_total", "Mutations, refused ones included.", func() int64 { return stats().Calls }),
@@ -55,20 +56,20 @@ func (s *Server) ownMetrics() []metric {
 		counter("muster_registry_reloads_total", "Reloads of the state from the database.", func() int64 { return stats().Reloads }),
 		counter("muster_registry_reports_ignored_total", "Invalid parts of agents' reports that were ignored.", func() int64 { return stats().Ignored }),
 		gauge("muster_registry_mutations_waiting", "Mutations waiting for their commit.", func() int64 { return int64(stats().Queued) }),
-		gauge("muster_registry_revision", "Latest revision.", func() int64 { return s.registry.ServerInfo().Revision }),
-		byStatus("muster_registry_nodes", "Nodes.", func() []*muster.StatusCount { return s.registry.ClusterHealth().Nodes }),
-		byStatus("muster_registry_instances", "Instances.", func() []*muster.StatusCount { return s.registry.ClusterHealth().Instances }),
+		gauge("muster_registry_revision", "Latest revision.", func() int64 { return t.registry.ServerInfo().Revision }),
+		byStatus("muster_registry_nodes", "Nodes.", func() []*muster.StatusCount { return t.registry.ClusterHealth().Nodes }),
+		byStatus("muster_registry_instances", "Instances.", func() []*muster.StatusCount { return t.registry.ClusterHealth().Instances }),
 		{
 			name: "muster_registry_node_conditions", help: "Active conditions of nodes, by code.", kind: prometheus.GaugeValue, label: "code",
-			read: s.nodeConditions,
+			read: t.nodeConditions,
 		},
 		{
 			name: "muster_registry_conditions", help: "Active conditions of the cluster, by name.", kind: prometheus.GaugeValue, label: "name",
-			read: s.clusterConditions,
+			read: t.clusterConditions,
 		},
-		gauge("muster_server_disk_free_bytes", "Free space on the disk of the data directory, in bytes.", func() int64 { return s.registry.Disk().Free }),
-		gauge("muster_server_disk_size_bytes", "Size of the disk of the data directory, in bytes.", func() int64 { return s.registry.Disk().Size }),
-		counter("muster_store_statements_total", "SQL statements.", s.store.Statements),
+		gauge("muster_server_disk_free_bytes", "Free space on the disk of the data directory, in bytes.", func() int64 { return t.registry.Disk().Free }),
+		gauge("muster_server_disk_size_bytes", "Size of the disk of the data directory, in bytes.", func() int64 { return t.registry.Disk().Size }),
+		counter("muster_store_statements_total", "SQL statements.", t.store.Statements),
 		counter("muster_watch_published_total", "Changes published to subscriptions.", func() int64 { return follow().Published }),
 		counter("muster_watch_log_reads_total", "Reads of the change log for subscriptions that catch up.", func() int64 { return follow().LogReads }),
 		counter("muster_transport_operations_total", "Queries and mutations executed.", func() int64 { return serve().Operations }),
@@ -81,17 +82,17 @@ func (s *Server) ownMetrics() []metric {
 		gauge("muster_transport_connections", "Open WebSocket connections.", func() int64 { return serve().Connections }),
 		gauge("muster_transport_large_bodies", "Requests in progress above the usual size limit, such as agents' reports.", func() int64 { return serve().LargeBodies }),
 		gauge("muster_transport_streams", "Active subscriptions.", func() int64 { return serve().Streams }),
-		counter("muster_server_nudges_total", "Nudges delivered to agents.", s.agents.sent.Load),
-		counter("muster_server_nudges_failed_total", "Failed nudges. The next heartbeat delivers the same information.", s.agents.failed.Load),
-		gauge("muster_server_connections", "Open connections.", s.listener.open.Load),
-		counter("muster_server_connections_refused_total", "Connections refused because of the limit.", s.listener.refused.Load),
+		counter("muster_server_nudges_total", "Nudges delivered to agents.", t.agents.sent.Load),
+		counter("muster_server_nudges_failed_total", "Failed nudges. The next heartbeat delivers the same information.", t.agents.failed.Load),
+		gauge("muster_server_connections", "Open connections.", t.listener.open.Load),
+		counter("muster_server_connections_refused_total", "Connections refused because of the limit.", t.listener.refused.Load),
 	}
 }
 
 // nodeConditions counts the conditions of nodes by code.
-func (s *Server) nodeConditions(e emit) {
+func (t *term) nodeConditions(e emit) {
 	counts := map[string]int{}
-	for _, c := range s.registry.ClusterHealth().NodeConditions {
+	for _, c := range t.registry.ClusterHealth().NodeConditions {
 		counts[c.Code]++
 	}
 	for code, n := range counts {
@@ -99,8 +100,8 @@ func (s *Server) nodeConditions(e emit) {
 	}
 }
 
-func (s *Server) clusterConditions(e emit) {
-	for _, c := range s.registry.ClusterHealth().Conditions {
+func (t *term) clusterConditions(e emit) {
+	for _, c := range t.registry.ClusterHealth().Conditions {
 		e(1, string(c.Name))
 	}
 }

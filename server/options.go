@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"log/slog"
 	"net/netip"
 	"strings"
@@ -72,8 +73,9 @@ type Options struct {
 	DefaultRegistry string
 	MaxUpload       int64 // size of an upload for a service, in bytes; default: 1 GiB
 
-	Feed   FeedOptions   // discovery feed
-	Backup BackupOptions // scheduled backups
+	Several SeveralOptions // more than one server
+	Feed    FeedOptions    // discovery feed
+	Backup  BackupOptions  // scheduled backups
 	// VolumeBackupTo is the place for the backups of volumes, in the form of BackupOptions.To; default: none.
 	VolumeBackupTo string
 
@@ -164,6 +166,7 @@ func (o Options) withDefaults() Options {
 	orNumber(&o.PingInterval, 20*time.Second)
 	orNumber(&o.ImageReserve, images.DefaultReserve)
 	orNumber(&o.MaxUpload, upload.DefaultLimit)
+	o.Several = o.Several.withDefaults()
 	o.Images = o.Images.WithDefaults()
 	o.Limits = o.Limits.WithDefaults()
 	if !o.InstanceNetwork.IsValid() {
@@ -211,7 +214,7 @@ func (o Options) Validate() error {
 	if err := o.checkTLS(); err != nil {
 		return err
 	}
-	if err := o.Feed.Validate(); err != nil {
+	if err := cmp.Or(o.Several.validate(), o.Feed.Validate()); err != nil {
 		return err
 	}
 	return o.registry().Validate()

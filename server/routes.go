@@ -16,26 +16,27 @@ type route struct {
 }
 
 // routes lists all HTTP routes.
-func (s *Server) routes() []route {
+func (t *term) routes() []route {
 	return []route{
-		{"/graphql", public, s.transport}, // checks the access level of each field itself
+		{"/graphql", public, t.transport}, // checks the access level of each field itself
 		{"/playground", public, toPlayground()},
 		{"/playground/", public, playground()},
 		{"GET /console/{file}", public, http.StripPrefix("/console", console.Handler())},
-		{"POST /sign-in", public, s.signIn()}, // takes a one-time code instead of a key
-		{"POST /sign-out", muster.ForAnyKey, s.signOut()},
-		{"PUT /images/{name}", muster.ForOperator, s.putImage()},
-		{"GET /images/blobs/{digest}", muster.ForNode, s.getImage()},
-		{"PUT /uploads/{name}", muster.ForOperator, s.putUpload()},
-		{"GET /uploads/{sha256}", muster.ForNode, s.getUpload()},
-		{"/volume-backups/{job}/{name}/{path...}", muster.ForNode, s.volumeBackups()},
-		{"GET /backup", muster.ForAdmin, s.getBackup()},
-		{"GET /exec/{instance}", muster.ForOperator, s.exec()},
-		{"GET /exec/sessions/{session}", muster.ForNode, s.execAgent()},
+		{"POST /sign-in", public, t.signIn()}, // takes a one-time code instead of a key
+		{"POST /sign-out", muster.ForAnyKey, t.signOut()},
+		{"PUT /images/{name}", muster.ForOperator, t.putImage()},
+		{"GET /images/blobs/{digest}", muster.ForNode, t.getImage()},
+		{"PUT /uploads/{name}", muster.ForOperator, t.putUpload()},
+		{"GET /uploads/{sha256}", muster.ForNode, t.getUpload()},
+		{"/volume-backups/{job}/{name}/{path...}", muster.ForNode, t.volumeBackups()},
+		{"GET /backup", muster.ForAdmin, t.getBackup()},
+		{"GET /exec/{instance}", muster.ForOperator, t.exec()},
+		{"GET /exec/sessions/{session}", muster.ForNode, t.execAgent()},
+		{"POST " + joinPath, muster.ForJoining, t.admitServer()},
 		{"GET /healthz", public, healthz()},
-		{"GET /readyz", public, readyz(s.ready)},
-		{"GET /discovery/prometheus", muster.ForLookup, s.prometheus()},
-		{"GET /metrics", muster.ForViewer, s.metrics()},
+		{"GET /readyz", public, readyz(t.ready)},
+		{"GET /discovery/prometheus", muster.ForLookup, t.prometheus()},
+		{"GET /metrics", muster.ForViewer, t.metrics()},
 		{"GET /debug/pprof/", muster.ForAdmin, http.HandlerFunc(pprof.Index)},
 		{"GET /debug/pprof/profile", muster.ForAdmin, http.HandlerFunc(pprof.Profile)},
 		{"GET /debug/pprof/trace", muster.ForAdmin, http.HandlerFunc(pprof.Trace)},
@@ -50,6 +51,8 @@ func (r route) action() string {
 		return "importImage"
 	case "PUT /uploads/{name}":
 		return "upload"
+	case "POST " + joinPath:
+		return "joinServer"
 	case "GET /backup":
 		return "createBackup"
 	case "GET /exec/{instance}":
@@ -58,10 +61,10 @@ func (r route) action() string {
 	return r.pattern
 }
 
-func (s *Server) mux() http.Handler {
+func (t *term) mux() http.Handler {
 	mux := http.NewServeMux()
-	for _, r := range s.routes() {
-		mux.Handle(r.pattern, s.auth.guard(r))
+	for _, r := range t.routes() {
+		mux.Handle(r.pattern, t.auth.guard(r))
 	}
 	return mux
 }

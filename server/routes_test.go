@@ -41,6 +41,7 @@ func ways() map[string]way {
 		"GET /backup":                            {open: admin, method: "GET", path: "/backup"},
 		"GET /exec/{instance}":                   {open: admin + operator + scopedOperator, method: "GET", path: "/exec/i-1"},
 		"GET /exec/sessions/{session}":           {open: admin + node, method: "GET", path: "/exec/sessions/none"},
+		"POST /servers/join":                     {open: joining, method: "POST", path: "/servers/join", body: "none"},
 		"GET /healthz":                           {public: true, method: "GET", path: "/healthz", wantsItsStart: true},
 		"GET /readyz":                            {public: true, method: "GET", path: "/readyz", wantsItsStart: true},
 		"GET /discovery/prometheus":              {open: lookers, method: "GET", path: "/discovery/prometheus"},

@@ -14,13 +14,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster/graph/transport"
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/quorum"
 	"github.com/muster-cloud/muster/internal/upload"
-	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/images"
 	"github.com/muster-cloud/muster/registry/store"
-	"github.com/muster-cloud/muster/registry/watch"
 )
 
 // The limits of HTTP. The transport sets those of WebSockets.
@@ -34,40 +32,45 @@ const (
 	drainTimeout = 10 * time.Second
 )
 
-// Server is the control plane of a cluster.
+// Server is the control plane of a cluster, or one of several servers that are.
 type Server struct {
 	options      Options
 	log          *slog.Logger
 	listener     *cappedListener
-	store        *store.Store
-	hub          *watch.Hub
-	registry     *registry.Registry
+	cluster      string       // its uid
+	store        *store.Store // nil: the server only votes
+	unlock       func()       // frees the data directory of such a server
 	images       *images.Store
 	uploads      *upload.Store
-	transport    *transport.Handler
 	agents       *agents
-	auth         *authenticator
-	execs        execs
-	discovery    *discovery
-	backups      *backups
 	repositories backup.Repositories // of volumes; nil: none
-	authority    *authority          // nil: no TLS
+	authority    *authority          // nil: no TLS, or the server only votes
 	given        *givenCertificate   // the operator's own certificate; nil: none
 	http         *http.Server
 	idle         idleConns
 
-	stopping atomic.Bool
-	closing  func() error
-	quit     chan struct{} // closed by Close
-	serving  chan struct{} // closed once the server accepts requests and the first key exists
+	first   *term                // nil: the server has started as one of several
+	current atomic.Pointer[term] // the newest that has begun
+
+	group     atomic.Pointer[quorum.Group] // nil: the server is the only one
+	grouped   chan struct{}                // closed when group is set
+	peerCalls http.Handler
+	admitting sync.Mutex // held while a server joins
+	buffers   copyBuffers
+
+	closing     func() error
+	closingDown context.Context // ends when the shutdown begins
+	closeDown   context.CancelFunc
+	serving     chan struct{} // closed once the server accepts requests and the first key exists
 
 	mu      sync.Mutex
 	closed  bool
 	running chan struct{} // closed at the end of Run; nil before Run
 }
 
-// Open binds the listening address, locks the data directory and loads the state. The server accepts requests only in
-// Run. On failure Open releases everything. Errors that an operator can fix are *muster.Error.
+// Open binds the listening address, locks the data directory and loads the state. If the server is to join others, it
+// does so first. The server accepts requests only in Run. On failure Open releases everything. Errors that an operator
+// can fix are *muster.Error.
 func Open(ctx context.Context, o Options) (*Server, error) {
 	o = o.withDefaults()
 	if err := o.Validate(); err != nil {
@@ -81,68 +84,62 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		options: o, log: o.Logger, quit: make(chan struct{}), serving: make(chan struct{}),
+		options: o, log: o.Logger, serving: make(chan struct{}), grouped: make(chan struct{}),
 		listener: newCappedListener(listener, o.MaxConnections),
 	}
+	s.closingDown, s.closeDown = context.WithCancel(context.Background())
 	if o.servesTLS() {
 		s.authority = &authority{dir: filepath.Join(o.DataDir, authorityDir), names: o.tlsNames(), log: o.Logger, now: o.Now}
 	}
 	s.agents = newAgents(s.authority)
 	s.closing = sync.OnceValue(s.close)
-	if err := s.assemble(ctx); err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
-	return s, nil
-}
-
-// assemble creates the parts in order of their dependencies: store, hub, registry, schema, transport, routes.
-func (s *Server) assemble(ctx context.Context) (err error) {
-	o := s.options
-	if s.store, err = store.Open(ctx, store.Options{Dir: o.DataDir, Logger: s.log, Remains: remains()}); err != nil {
-		return err
-	}
-	if err := errors.Join(s.removeBackupTemp(), s.openImages(), s.openUploads(), s.openRepositories()); err != nil {
-		return err
-	}
-	s.hub = watch.New(s.store, watch.Options{})
-	rules := o.registry()
-	rules.Probe = s.heard(newProbe(s.Addr(), s.authority))
-	deps := registry.Deps{Store: s.store, History: s.store, Hub: s.hub, Agents: s.agents, Logger: s.log, KeysChanged: s.expel}
-	deps.RolloutStep = s.options.RolloutStep
-	if s.authority != nil {
-		deps.Certificates = s.authority
-	}
-	s.backups = &backups{s: s}
-	if err := s.backups.open(ctx); err != nil {
-		return err
-	}
-	deps.Backups, deps.Uploads, deps.HasVolumeTarget = s.backups, s.uploads, s.repositories != nil
-	deps.ImageSource, deps.Logins = imageSource{s.images, s.log}, s.store
-	s.discovery = &discovery{}
-	deps.Feed = s.discovery
-	s.registry, err = registry.Open(ctx, deps, rules)
-	if err != nil {
-		return err
-	}
-	if err := s.openTLS(ctx, s.registry.ServerInfo().ClusterUID); err != nil {
-		return err
-	}
-	if err := s.discovery.open(ctx, s.registry, o); err != nil {
-		return err
-	}
-	s.auth = newAuthenticator(s)
-	s.transport = s.graphql()
 	s.http = &http.Server{
-		Handler:           securityHeaders(newHosts(o.Listen, o.hostNames()).restrictHosts(ownPages(o.AllowedOrigins, s.mux()), o.servesTLS())),
+		Handler:           s.front(),
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		ConnState:         s.idle.note,
+		ConnContext:       withConn,
 		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 	}
-	return nil
+	if err := s.assemble(ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func (s *Server) assemble(ctx context.Context) error {
+	m, joined, err := s.membership(ctx)
+	if err != nil {
+		return err
+	}
+	if m != nil {
+		return s.openMember(ctx, m, joined)
+	}
+	if err := s.openData(ctx, false); err != nil {
+		return err
+	}
+	if s.first, err = s.newTerm(ctx); err != nil {
+		return err
+	}
+	s.cluster = s.first.registry.ServerInfo().ClusterUID
+	return s.openTLS(ctx, s.cluster)
+}
+
+// openData opens the database and the files beside it.
+func (s *Server) openData(ctx context.Context, replica bool) (err error) {
+	s.store, err = store.Open(ctx, store.Options{
+		Dir: s.options.DataDir, Logger: s.log, Remains: remains(), Replica: replica,
+	})
+	if err != nil {
+		return err
+	}
+	if s.authority != nil {
+		s.authority.store = s.store
+	}
+	return errors.Join(s.removeBackupTemp(), s.openImages(), s.openUploads(), s.openRepositories())
 }
 
 // remains lists files that exist only after a first start. If they exist without a database, the database was lost.
@@ -156,81 +153,76 @@ func (s *Server) Addr() net.Addr { return s.listener.Addr() }
 // URL returns the URL of the server for clients on this machine.
 func (s *Server) URL() string {
 	scheme := "http"
-	if s.authority != nil {
+	if s.options.servesTLS() {
 		scheme = "https"
 	}
 	return scheme + "://" + waysTo(s.Addr())[0]
 }
 
 // ClusterUID returns the unique identity of the cluster.
-func (s *Server) ClusterUID() string { return s.registry.ServerInfo().ClusterUID }
+func (s *Server) ClusterUID() string { return s.cluster }
+
+// OnlyVotes reports whether the server is one of several, and answers no clients.
+func (s *Server) OnlyVotes() bool { return s.store == nil }
 
 // Serving returns a channel that is closed once the server accepts requests and the file with the first key exists.
+// One of several servers does not wait for a leader.
 func (s *Server) Serving() <-chan struct{} { return s.serving }
 
-// Run serves until ctx ends, Close is called or a part fails. It then shuts down in the order that the package
-// documentation describes. It can be called once.
+// Run serves until ctx ends, Close is called, a part fails or the server is removed from its cluster. It then shuts
+// down in the order that the package documentation describes. It can be called once.
 func (s *Server) Run(ctx context.Context) error {
 	running, err := s.begin()
 	if err != nil {
 		return err
 	}
 	defer close(running)
-	group, failed := errgroup.WithContext(ctx)
-	// The registry outlives ctx, because running requests still need it.
-	background, stopRegistry := context.WithCancel(context.WithoutCancel(ctx))
-	defer stopRegistry()
-	group.Go(func() error { return s.registry.Run(background) })
-	if err := s.welcome(ctx); err != nil {
-		if ctx.Err() != nil { // stopped before the start
-			err = nil
-		}
-		stopRegistry()
-		return errors.Join(err, group.Wait())
+	group, stop := errgroup.WithContext(ctx)
+	stop, cancel := context.WithCancel(stop)
+	defer cancel()
+	defer context.AfterFunc(s.closingDown, cancel)()
+	begun := func() {
+		group.Go(s.serve)
+		close(s.serving)
+		s.log.Info("serving", "url", s.URL(), "addr", s.Addr().String(), "data_dir", s.options.DataDir)
 	}
-	s.registry.Listening()
-	group.Go(func() error { return s.sweepFiles(background) })
-	group.Go(func() error { return s.discovery.run(background) })
-	group.Go(func() error { return s.backups.run(background) })
-	group.Go(s.serve)
-	group.Go(func() error {
-		defer stopRegistry()
-		select {
-		case <-failed.Done():
-		case <-s.quit:
-		}
-		return s.drain(context.WithoutCancel(ctx))
-	})
-	close(s.serving)
-	s.log.Info("serving", "url", s.URL(), "addr", s.Addr().String(), "data_dir", s.options.DataDir)
+	if s.first == nil {
+		begun()
+	} else {
+		err = s.runFirst(stop, begun)
+	}
+	if err == nil && stop.Err() == nil {
+		err = s.runMember(stop)
+	}
+	limit, done := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
+	defer done()
 	defer s.log.Info("stopped")
-	return group.Wait()
+	return errors.Join(err, s.drain(limit, nil), group.Wait())
 }
 
-// welcome makes sure that an ADMIN key exists.
-func (s *Server) welcome(ctx context.Context) error {
-	if s.options.Keyless {
-		s.log.Warn("access keys are disabled: every program on this machine has full control")
-		return nil
-	}
-	return s.ensureAdminKey(ctx)
-}
-
-// expel ends the streams and commands of callers whose access keys became invalid.
-func (s *Server) expel() {
-	s.transport.Expel()
-	s.execs.expel(s.registry.Admitted)
-}
-
-// heard returns the probe, which always succeeds during the shutdown: a port that was closed on purpose is no reason to
-// postpone the expiry of nodes.
-func (s *Server) heard(p *probe) func(context.Context) error {
-	return func(ctx context.Context) error {
-		if err := p.ask(ctx); err != nil && !s.stopping.Load() {
-			return err
+// runFirst runs the term of a single server. If others have joined, it may end before the server does.
+func (s *Server) runFirst(stop context.Context, begun func()) error {
+	t := s.first
+	err := t.run(stop, begun, func(limit context.Context) error { return s.endTerm(stop, limit, t) })
+	if r := t.members.leadership.Load(); r != nil {
+		if r.Err() != nil {
+			err = nil // its last writes were refused
 		}
-		return nil
+		r.End()
+		return errors.Join(err, t.close())
 	}
+	return err
+}
+
+// endTerm ends the requests of a term. If the server stops, it also closes the port.
+func (s *Server) endTerm(stop, limit context.Context, t *term) error {
+	if stop.Err() != nil || t.members.leadership.Load() == nil {
+		return s.drain(limit, t)
+	}
+	s.log.Info("this server no longer leads")
+	_ = t.endStreams(limit) // clients that are cut resume like the others
+	t.awaitRequests(limit)
+	return nil
 }
 
 // begin marks the start of Run. It fails after Close and on a second call.
@@ -246,25 +238,25 @@ func (s *Server) begin() (running chan struct{}, err error) {
 
 func (s *Server) serve() error {
 	var listener net.Listener = s.listener
-	if s.authority != nil {
+	if s.options.servesTLS() {
 		listener = &tlsOrPlainListener{Listener: listener, config: s.serverTLS()}
 	}
 	err := s.http.Serve(listener)
-	if s.stopping.Load() && (errors.Is(err, http.ErrServerClosed) || errors.Is(err, net.ErrClosed)) {
+	if s.closingDown.Err() != nil && (errors.Is(err, http.ErrServerClosed) || errors.Is(err, net.ErrClosed)) {
 		return nil
 	}
 	return fmt.Errorf("serve on %s: %w", s.Addr(), err)
 }
 
-// drain performs the first steps of the shutdown: it stops accepting connections, ends subscriptions and waits for
-// running requests. Run then stops the registry, which flushes its state, and Close closes the store.
-func (s *Server) drain(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
-	defer cancel()
-	s.stopping.Store(true)
+// drain performs the first steps of the shutdown: it stops accepting connections, ends the subscriptions of a term
+// unless that is nil, and waits for running requests. The term then stops the registry, which flushes its state, and
+// Close closes the store.
+func (s *Server) drain(ctx context.Context, t *term) error {
+	s.closeDown()
 	err := s.listener.Close()
-	s.execs.close()
-	err = errors.Join(err, s.transport.Shutdown(ctx))
+	if t != nil {
+		err = errors.Join(err, t.endStreams(ctx))
+	}
 	s.idle.close()
 	if shutdownErr := s.http.Shutdown(ctx); shutdownErr != nil {
 		s.log.Warn("running requests were aborted after the timeout", "err", shutdownErr)
@@ -281,28 +273,23 @@ func (s *Server) close() error {
 	s.closed = true
 	running := s.running
 	s.mu.Unlock()
-	close(s.quit)
+	s.closeDown()
 	if running != nil {
 		<-running
 	}
 	s.agents.close()
 	err := s.listener.Close()
-	if s.discovery != nil {
-		err = errors.Join(err, s.discovery.close())
+	if s.first != nil {
+		err = errors.Join(err, s.first.close())
+	}
+	if g := s.group.Load(); g != nil {
+		err = errors.Join(err, g.Close())
 	}
 	if s.store != nil {
 		err = errors.Join(err, s.store.Close())
 	}
+	if s.unlock != nil {
+		s.unlock()
+	}
 	return err
-}
-
-// ready returns the reason why the server refuses mutations, or nil.
-func (s *Server) ready() error {
-	if s.stopping.Load() {
-		return errors.New("the server is stopping")
-	}
-	if err := s.registry.Ready(); err != nil {
-		return err
-	}
-	return writable(s.options.DataDir)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // signIn exchanges a one-time code for an access key: POST /sign-in with {"code": "…"} responds with {"key": "…"}.
-func (s *Server) signIn() http.Handler {
+func (t *term) signIn() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
 			writeErrorStatus(w, http.StatusUnsupportedMediaType,
@@ -24,10 +24,10 @@ func (s *Server) signIn() http.Handler {
 			return
 		}
 		addr := remote(r)
-		key, err := s.registry.RedeemSignIn(r.Context(), in.Code, addr.String())
+		key, err := t.registry.RedeemSignIn(r.Context(), in.Code, addr.String())
 		if err != nil {
 			if muster.CodeOf(err) == muster.Unauthenticated {
-				err = s.auth.failed(addr, "signIn", err)
+				err = t.auth.failed(addr, "signIn", err)
 			}
 			refuseCaller(w, err)
 			return
@@ -39,9 +39,9 @@ func (s *Server) signIn() http.Handler {
 }
 
 // signOut ends the browser session of the caller: POST /sign-out.
-func (s *Server) signOut() http.Handler {
+func (t *term) signOut() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := s.registry.SignOut(r.Context()); err != nil {
+		if err := t.registry.SignOut(r.Context()); err != nil {
 			refuseCaller(w, err)
 			return
 		}

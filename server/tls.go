@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/quorum"
 	"github.com/muster-cloud/muster/internal/textfile"
 	"github.com/muster-cloud/muster/registry/auth"
 )
@@ -60,6 +61,9 @@ func (o Options) tlsNames() []string {
 		names = append(names, hostname)
 	}
 	names = append(names, o.TLSNames...)
+	if o.Several.Advertise != "" {
+		names = append(names, hostOf(o.Several.Advertise))
+	}
 	names = append(names, o.AllowedHosts...)
 	if host, _, err := net.SplitHostPort(o.Listen); err == nil && host != "" {
 		if ip := net.ParseIP(host); ip == nil || !ip.IsUnspecified() {
@@ -103,20 +107,25 @@ func (s *Server) openTLS(ctx context.Context, cluster string) error {
 		unused := &authority{store: s.store, dir: filepath.Join(s.options.DataDir, authorityDir), log: s.log}
 		return unused.takeOver(ctx, cluster)
 	}
-	if s.options.TLSCert != "" {
-		s.given = &givenCertificate{cert: s.options.TLSCert, key: s.options.TLSKey, now: s.options.Now, warn: func(err error) {
-			s.log.Warn("the new certificate is unusable; the previous one remains in use", "err", err)
-		}}
-		if err := s.given.open(); err != nil {
-			return err
-		}
+	if err := s.openGivenCertificate(); err != nil {
+		return err
 	}
-	s.authority.store = s.store
 	if err := s.authority.open(ctx, cluster, s.options.NewAuthority); err != nil {
 		return err
 	}
 	_, err := s.authority.certificate()
 	return err
+}
+
+func (s *Server) openGivenCertificate() error {
+	o := s.options
+	if o.TLSCert == "" {
+		return nil
+	}
+	s.given = &givenCertificate{cert: o.TLSCert, key: o.TLSKey, now: o.Now, warn: func(err error) {
+		s.log.Warn("the new certificate is unusable; the previous one remains in use", "err", err)
+	}}
+	return s.given.open()
 }
 
 // CAFile returns the path of the file with the certificates that verify this server, which every user may read. It is
@@ -134,7 +143,16 @@ func (s *Server) serverTLS() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,
 		NextProtos: []string{"http/1.1"}, // required for WebSockets
+		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			if g := s.group.Load(); g != nil && hello.ServerName == quorum.ServerName {
+				return g.TLS(), nil
+			}
+			return nil, nil
+		},
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			if s.authority == nil {
+				return nil, errOnlyVotes
+			}
 			if s.given != nil && hello.ServerName != auth.ServerName {
 				return s.given.current(), nil
 			}

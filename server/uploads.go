@@ -29,15 +29,15 @@ func (s *Server) openUploads() (err error) {
 
 // putUpload stores the files of a service: PUT /uploads/NAME with a tar file or an executable as the body, and
 // optionally Content-Digest. The response is a muster.Upload as JSON.
-func (s *Server) putUpload() http.Handler {
+func (t *term) putUpload() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		control := http.NewResponseController(w)
 		_ = control.SetWriteDeadline(time.Time{}) // a deadline that has passed cannot always be extended
-		stored, err := s.storeUpload(r, control)
+		stored, err := t.storeUpload(r, control)
 		_ = control.SetWriteDeadline(time.Now().Add(imageStall))
 		if err != nil {
-			s.registry.AuditRefused(muster.PrincipalOf(r.Context()), err)
-			s.refuseTransfer(w, err)
+			t.registry.AuditRefused(muster.PrincipalOf(r.Context()), err)
+			t.refuseTransfer(w, err)
 			return
 		}
 		w.Header().Set("Content-Type", "application/json; charset=utf-8")
@@ -45,55 +45,62 @@ func (s *Server) putUpload() http.Handler {
 	})
 }
 
-func (s *Server) storeUpload(r *http.Request, control *http.ResponseController) (u muster.Upload, err error) {
+func (t *term) storeUpload(r *http.Request, control *http.ResponseController) (u muster.Upload, err error) {
 	name := r.PathValue("name")
 	if err := muster.CheckName("name", name); err != nil {
 		return u, err
 	}
-	body := &incoming{s: s, by: muster.PrincipalOf(r.Context()), from: r.Body, control: control, sum: sha256.New()}
+	body := &incoming{s: t, by: muster.PrincipalOf(r.Context()), from: r.Body, control: control, sum: sha256.New()}
 	defer body.watch()()
-	if u.SHA256, u.Size, err = s.uploads.Put(body, r.ContentLength, func() error { return body.check(r) }); err != nil {
+	if u.SHA256, u.Size, err = t.uploads.Put(body, r.ContentLength, func() error { return body.check(r) }); err != nil {
+		return u, err
+	}
+	if err := t.members.spread(r.Context()); err != nil {
 		return u, err
 	}
 	u.URL = muster.UploadURL(u.SHA256, name)
-	return u, s.registry.AuditUpload(r.Context(), u)
+	return u, t.registry.AuditUpload(r.Context(), u)
 }
 
 // getUpload sends an upload: GET /uploads/SHA256, with support for ranges. A node gets only the uploads of the
 // services that it runs.
-func (s *Server) getUpload() http.Handler {
+func (t *term) getUpload() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		checksum := r.PathValue("sha256")
-		if muster.PrincipalOf(r.Context()).Role != muster.Admin && !s.registry.UsesUpload(r.Context(), checksum) {
-			s.refuseTransfer(w, upload.Missing(checksum))
+		if muster.PrincipalOf(r.Context()).Role != muster.Admin && !t.registry.UsesUpload(r.Context(), checksum) {
+			t.refuseTransfer(w, upload.Missing(checksum))
 			return
 		}
-		f, err := s.uploads.Open(checksum)
+		f, err := t.uploads.Open(checksum)
+		if muster.CodeOf(err) == muster.NotFound {
+			t.members.gathered(r.Context())
+			f, err = t.uploads.Open(checksum)
+		}
 		if err != nil {
-			s.refuseTransfer(w, err)
+			t.refuseTransfer(w, err)
 			return
 		}
 		defer f.Close()
 		w.Header().Set("Content-Type", "application/octet-stream")
-		s.send(w, r, f, checksum)
+		t.send(w, r, f, checksum)
 	})
 }
 
 // sweepUploads deletes the uploads that no service has needed for upload.Grace.
-func (s *Server) sweepUploads(ctx context.Context) {
+func (t *term) sweepUploads(ctx context.Context) {
 	ctx = muster.WithPrincipal(ctx, muster.Principal{Role: muster.Admin})
-	removed, err := s.uploads.Sweep(func(checksum string) bool { return s.registry.UsesUpload(ctx, checksum) })
+	removed, err := t.uploads.Sweep(func(checksum string) bool { return t.registry.UsesUpload(ctx, checksum) })
 	if err != nil {
-		s.log.Warn("an unused upload could not be deleted; retrying", "err", err)
+		t.log.Warn("an unused upload could not be deleted; retrying", "err", err)
 	}
 	for _, checksum := range removed {
-		s.log.Info("an unused upload was deleted", "sha256", checksum)
+		t.log.Info("an unused upload was deleted", "sha256", checksum)
 	}
 }
 
 // addUploads adds the uploads of services to a backup. Unlike images, they are always included: the server may have the
 // only copy. The manifest lists missing and damaged uploads.
-func (s *Server) addUploads(ctx context.Context, b *snapshot, state *muster.State) (err error) {
+func (t *term) addUploads(ctx context.Context, b *snapshot, state *muster.State) (err error) {
 	faults, services := map[string]string{}, slices.Clone(state.Services)
 	for _, r := range pinnedReleases(state) { // a stopped app has no services
 		services = append(services,
@@ -105,12 +112,12 @@ func (s *Server) addUploads(ctx context.Context, b *snapshot, state *muster.Stat
 			continue
 		}
 		if _, seen := faults[checksum]; !seen {
-			if faults[checksum], err = s.addUpload(ctx, b, checksum); err != nil {
+			if faults[checksum], err = t.addUpload(ctx, b, checksum); err != nil {
 				return err
 			}
 		}
 		if fault := faults[checksum]; fault != "" {
-			s.log.Warn("the upload of a service is not in the backup; upload the files again",
+			t.log.Warn("the upload of a service is not in the backup; upload the files again",
 				"service", service.ID, "sha256", checksum, "reason", fault)
 			b.manifest.UploadsLeftOut = append(b.manifest.UploadsLeftOut,
 				fmt.Sprintf("%s (%s, %s)", service.Name, service.ID, fault))
@@ -120,8 +127,8 @@ func (s *Server) addUploads(ctx context.Context, b *snapshot, state *muster.Stat
 }
 
 // addUpload adds an intact upload to a backup. For any other, it returns "missing" or "damaged".
-func (s *Server) addUpload(ctx context.Context, b *snapshot, checksum string) (fault string, err error) {
-	f, err := os.Open(filepath.Join(s.options.DataDir, uploadsDir, checksum))
+func (t *term) addUpload(ctx context.Context, b *snapshot, checksum string) (fault string, err error) {
+	f, err := os.Open(filepath.Join(t.options.DataDir, uploadsDir, checksum))
 	if errors.Is(err, os.ErrNotExist) {
 		return "missing", nil
 	} else if err != nil {

@@ -34,11 +34,11 @@ func (s *Server) openRepositories() (err error) {
 
 // volumeBackups serves the repository of a volume to the node that runs a job for it, in restic's REST protocol:
 // /volume-backups/JOB/VOLUME/PATH.
-func (s *Server) volumeBackups() http.Handler {
+func (t *term) volumeBackups() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		control := http.NewResponseController(w)
 		_ = control.SetWriteDeadline(time.Time{}) // a deadline that has passed cannot always be extended
-		err := s.serveRepository(w, r, control)
+		err := t.serveRepository(w, r, control)
 		_ = control.SetWriteDeadline(time.Now().Add(imageStall))
 		known, ok := errors.AsType[*muster.Error](err)
 		switch {
@@ -46,20 +46,20 @@ func (s *Server) volumeBackups() http.Handler {
 			_, _ = io.Copy(io.Discard, r.Body) // otherwise the node may see only that the connection broke
 			writeErrorStatus(w, http.StatusInsufficientStorage, known)
 		case err != nil:
-			s.refuseTransfer(w, err)
+			t.refuseTransfer(w, err)
 		}
 	})
 }
 
-func (s *Server) serveRepository(w http.ResponseWriter, r *http.Request, control *http.ResponseController) error {
+func (t *term) serveRepository(w http.ResponseWriter, r *http.Request, control *http.ResponseController) error {
 	ctx, volume, rest := r.Context(), r.PathValue("name"), r.PathValue("path")
-	write, err := s.registry.RepositoryAccess(ctx, r.PathValue("job"), volume)
+	write, err := t.registry.RepositoryAccess(ctx, r.PathValue("job"), volume)
 	parts := repositoryPath.FindStringSubmatch(rest)
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
 	switch {
 	case err != nil:
 		return err
-	case parts == nil || s.repositories == nil:
+	case parts == nil || t.repositories == nil:
 		return muster.Errorf(muster.Invalid, "the path is not one of a repository of this server")
 	case !reads && !write:
 		return muster.Errorf(muster.Forbidden, "only a backup may change a repository")
@@ -70,43 +70,43 @@ func (s *Server) serveRepository(w http.ResponseWriter, r *http.Request, control
 	}
 	switch isFile := rest == "config" || checksum != ""; {
 	case rest == "" && r.Method == http.MethodPost:
-		return s.createRepository(ctx, volume)
+		return t.createRepository(ctx, volume)
 	case rest != "" && !isFile && reads:
-		return s.listRepository(ctx, w, name)
+		return t.listRepository(ctx, w, name)
 	case isFile && reads:
-		content, err := s.repositories.Get(ctx, name)
+		content, err := t.repositories.Get(ctx, name)
 		if err != nil {
 			return err
 		}
 		defer content.Close()
 		w.Header().Set("Content-Type", "application/octet-stream")
-		to := &download{ResponseWriter: w, s: s, by: muster.PrincipalOf(ctx), control: control}
+		to := &download{ResponseWriter: w, s: t, by: muster.PrincipalOf(ctx), control: control}
 		http.ServeContent(to, r, "", time.Time{}, content)
 		return nil
 	case isFile && r.Method == http.MethodDelete:
-		return s.repositories.Delete(ctx, name)
+		return t.repositories.Delete(ctx, name)
 	case isFile && r.Method == http.MethodPost && r.ContentLength >= 0 && r.ContentLength <= maxRepositoryFile:
-		body := &incoming{s: s, by: muster.PrincipalOf(ctx), from: r.Body, control: control, sum: sha256.New()}
+		body := &incoming{s: t, by: muster.PrincipalOf(ctx), from: r.Body, control: control, sum: sha256.New()}
 		defer body.watch()()
-		return s.repositories.Put(ctx, name, r.ContentLength, &namedByChecksum{body, checksum})
+		return t.repositories.Put(ctx, name, r.ContentLength, &namedByChecksum{body, checksum})
 	}
 	return muster.Errorf(muster.Invalid, "the request is not one of restic's REST protocol")
 }
 
-func (s *Server) createRepository(ctx context.Context, volume string) error {
-	if err := s.registry.CheckNewRepository(volume); err != nil {
+func (t *term) createRepository(ctx context.Context, volume string) error {
+	if err := t.registry.CheckNewRepository(volume); err != nil {
 		return err
 	}
 	for _, kind := range []string{"data", "index", "keys", "locks", "snapshots"} {
-		if err := s.repositories.MakeDir(ctx, path.Join(volume, kind)); err != nil {
+		if err := t.repositories.MakeDir(ctx, path.Join(volume, kind)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *Server) listRepository(ctx context.Context, w http.ResponseWriter, dir string) error {
-	found, err := s.repositories.Walk(ctx, dir)
+func (t *term) listRepository(ctx context.Context, w http.ResponseWriter, dir string) error {
+	found, err := t.repositories.Walk(ctx, dir)
 	if err != nil {
 		return err
 	}

@@ -988,7 +988,7 @@ func (v *CreateAccessKeyResponse) GetCreateAccessKey() *CreatedKey { return v.Cr
 
 // CreateJoinTokenResponse is returned by CreateJoinToken on success.
 type CreateJoinTokenResponse struct {
-	// Creates a token with which machines join the cluster as nodes.
+	// Creates a token with which machines join the cluster as nodes, or as servers.
 	CreateJoinToken *CreatedToken `json:"createJoinToken"`
 }
 
@@ -2296,6 +2296,8 @@ type JoinToken struct {
 	Role *muster.NodeRole `json:"role"`
 	// The initial labels of nodes that join with the token.
 	Labels muster.Map `json:"labels"`
+	// Whether servers join with the token, and not nodes.
+	Server bool `json:"server"`
 	// The number of machines that may join with the token.
 	Uses int `json:"uses"`
 	// The machines that have joined with the token.
@@ -2316,6 +2318,9 @@ func (v *JoinToken) GetRole() *muster.NodeRole { return v.Role }
 
 // GetLabels returns JoinToken.Labels, and is useful for accessing the field via an interface.
 func (v *JoinToken) GetLabels() muster.Map { return v.Labels }
+
+// GetServer returns JoinToken.Server, and is useful for accessing the field via an interface.
+func (v *JoinToken) GetServer() bool { return v.Server }
 
 // GetUses returns JoinToken.Uses, and is useful for accessing the field via an interface.
 func (v *JoinToken) GetUses() int { return v.Uses }
@@ -2626,6 +2631,15 @@ type ListRegistryLoginsResponse struct {
 
 // GetRegistryLogins returns ListRegistryLoginsResponse.RegistryLogins, and is useful for accessing the field via an interface.
 func (v *ListRegistryLoginsResponse) GetRegistryLogins() []RegistryLogin { return v.RegistryLogins }
+
+// ListServersResponse is returned by ListServers on success.
+type ListServersResponse struct {
+	// Lists the servers of the cluster, sorted by name.
+	Servers []*muster.Server `json:"servers"`
+}
+
+// GetServers returns ListServersResponse.Servers, and is useful for accessing the field via an interface.
+func (v *ListServersResponse) GetServers() []*muster.Server { return v.Servers }
 
 // ListServicesResponse is returned by ListServices on success.
 type ListServicesResponse struct {
@@ -4279,6 +4293,29 @@ type RemoveNodeResponse struct {
 // GetRemoveNode returns RemoveNodeResponse.RemoveNode, and is useful for accessing the field via an interface.
 func (v *RemoveNodeResponse) GetRemoveNode() *RemoveNodeRemoveNodeRemoveNodePayload {
 	return v.RemoveNode
+}
+
+// RemoveServerRemoveServerRemoveServerPayload includes the requested fields of the GraphQL type RemoveServerPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `removeServer`.
+type RemoveServerRemoveServerRemoveServerPayload struct {
+	// The revision at which the removal was recorded in the audit log.
+	Revision int64 `json:"revision"`
+}
+
+// GetRevision returns RemoveServerRemoveServerRemoveServerPayload.Revision, and is useful for accessing the field via an interface.
+func (v *RemoveServerRemoveServerRemoveServerPayload) GetRevision() int64 { return v.Revision }
+
+// RemoveServerResponse is returned by RemoveServer on success.
+type RemoveServerResponse struct {
+	// Removes one of several servers. If it runs, it stops. CONFLICT: the others could not go on without it.
+	RemoveServer *RemoveServerRemoveServerRemoveServerPayload `json:"removeServer"`
+}
+
+// GetRemoveServer returns RemoveServerResponse.RemoveServer, and is useful for accessing the field via an interface.
+func (v *RemoveServerResponse) GetRemoveServer() *RemoveServerRemoveServerRemoveServerPayload {
+	return v.RemoveServer
 }
 
 // RemoveServiceRemoveServiceRemoveServicePayload includes the requested fields of the GraphQL type RemoveServicePayload.
@@ -6165,9 +6202,9 @@ func (v *TerminateInstanceTerminateInstanceTerminateInstancePayload) GetInstance
 //
 // A machine that joined with a token.
 type TokenUse struct {
-	// The id of its node.
+	// The id of its node, or the name of a server.
 	NodeID muster.NodeID `json:"nodeId"`
-	// The id of the access key that was issued to it.
+	// The id of the access key that was issued to it; empty for a server.
 	Key muster.KeyID `json:"key"`
 	// The time at which it joined.
 	At time.Time `json:"at"`
@@ -8475,6 +8512,14 @@ type __RemoveNodeInput struct {
 // GetId returns __RemoveNodeInput.Id, and is useful for accessing the field via an interface.
 func (v *__RemoveNodeInput) GetId() string { return v.Id }
 
+// __RemoveServerInput is used internally by genqlient
+type __RemoveServerInput struct {
+	Name string `json:"name"`
+}
+
+// GetName returns __RemoveServerInput.Name, and is useful for accessing the field via an interface.
+func (v *__RemoveServerInput) GetName() string { return v.Name }
+
 // __RemoveServiceInput is used internally by genqlient
 type __RemoveServiceInput struct {
 	Id string `json:"id"`
@@ -9832,6 +9877,7 @@ fragment JoinToken on JoinToken {
 	id
 	role
 	labels
+	server
 	uses
 	used {
 		nodeId
@@ -11779,6 +11825,7 @@ fragment JoinToken on JoinToken {
 	id
 	role
 	labels
+	server
 	uses
 	used {
 		nodeId
@@ -12138,6 +12185,44 @@ func ListRegistryLogins(
 	}
 
 	data_ = &ListRegistryLoginsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
+// The query executed by ListServers.
+const ListServers_Operation = `
+query ListServers {
+	servers {
+		name
+		address
+		role
+		status
+		votes
+		version
+		lastContact
+		problems
+		upgradeNext
+	}
+}
+`
+
+func ListServers(
+	ctx_ context.Context,
+	client_ graphql.Client,
+) (data_ *ListServersResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ListServers",
+		Query:  ListServers_Operation,
+	}
+
+	data_ = &ListServersResponse{}
 	resp_ := &graphql.Response{Data: data_}
 
 	err_ = client_.MakeRequest(
@@ -14181,6 +14266,40 @@ func RemoveNode(
 	return data_, err_
 }
 
+// The mutation executed by RemoveServer.
+const RemoveServer_Operation = `
+mutation RemoveServer ($name: String!) {
+	removeServer(input: {name:$name}) {
+		revision
+	}
+}
+`
+
+func RemoveServer(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+) (data_ *RemoveServerResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "RemoveServer",
+		Query:  RemoveServer_Operation,
+		Variables: &__RemoveServerInput{
+			Name: name,
+		},
+	}
+
+	data_ = &RemoveServerResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by RemoveService.
 const RemoveService_Operation = `
 mutation RemoveService ($id: ID!) {
@@ -15293,6 +15412,7 @@ fragment JoinToken on JoinToken {
 	id
 	role
 	labels
+	server
 	uses
 	used {
 		nodeId

@@ -41,17 +41,17 @@ func must(t testing.TB, err error) {
 }
 
 // newBrowser starts a browser that reaches nothing but this machine.
-func newBrowser(t *testing.T) *tab {
+func newBrowser(t *testing.T, flags ...string) *tab {
 	t.Helper()
 	options := []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath("chromium"), chromedp.UserDataDir(t.TempDir()), chromedp.WindowSize(1400, 900),
 		chromedp.Env("TMPDIR=/tmp", "HOME="+t.TempDir()),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 	}
-	for _, name := range []string{
+	for _, name := range append(flags,
 		"headless", "no-sandbox", "disable-gpu", "disable-quic", "no-first-run", "disable-background-networking",
 		"disable-component-update", "disable-sync", "disable-background-timer-throttling",
-	} {
+	) {
 		options = append(options, chromedp.Flag(name, true))
 	}
 	ctx, cancel := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), options...)
@@ -81,7 +81,7 @@ func (b *tab) record(event any) {
 	switch e := event.(type) {
 	case *cdpnetwork.EventRequestWillBeSent:
 		b.requests = append(b.requests, e.Request.URL)
-		if url := e.Request.URL; !strings.HasPrefix(url, "http://127.0.0.1:") && !strings.HasPrefix(url, "data:") {
+		if url := e.Request.URL; !strings.HasPrefix(url, "http://127.0.0.1:") && !strings.HasPrefix(url, "https://127.0.0.1:") && !strings.HasPrefix(url, "data:") {
 			b.complaints = append(b.complaints, "a request for "+url)
 		}
 	case *cdpnetwork.EventWebSocketFrameReceived:

@@ -36,7 +36,7 @@ func TestUpgrade(t *testing.T) {
 		order func(*upgrade)
 	}{
 		{"agents first", func(u *upgrade) { u.upgradeAgents(); u.upgradeServer() }},
-		{"server first", func(u *upgrade) { u.upgradeServer(); u.upgradeAgents() }},
+		{"server first", func(u *upgrade) { u.upgradeServer(); u.upgradeAgents(); u.addServers() }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			u := newUpgrade(t)

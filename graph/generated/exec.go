@@ -654,6 +654,7 @@ type ComplexityRoot struct {
 		ID        func(childComplexity int) int
 		Labels    func(childComplexity int) int
 		Role      func(childComplexity int) int
+		Server    func(childComplexity int) int
 		Used      func(childComplexity int) int
 		Uses      func(childComplexity int) int
 	}
@@ -753,6 +754,7 @@ type ComplexityRoot struct {
 		RemoveApp                  func(childComplexity int, input RemoveAppInput) int
 		RemoveImage                func(childComplexity int, input RemoveImageInput) int
 		RemoveNode                 func(childComplexity int, input RemoveNodeInput) int
+		RemoveServer               func(childComplexity int, input RemoveServerInput) int
 		RemoveService              func(childComplexity int, input RemoveServiceInput) int
 		RemoveVolume               func(childComplexity int, input muster.RemoveVolumeInput) int
 		RenewCertificate           func(childComplexity int, input RenewCertificateInput) int
@@ -958,6 +960,7 @@ type ComplexityRoot struct {
 		Registrations          func(childComplexity int, cluster *string, protocol *string, service *string, address *string, preferred *bool) int
 		RegistryLogins         func(childComplexity int) int
 		ServerInfo             func(childComplexity int) int
+		Servers                func(childComplexity int) int
 		Service                func(childComplexity int, id string) int
 		Services               func(childComplexity int, filter *muster.ServiceFilter, first *int, after *string) int
 		StateAt                func(childComplexity int, cursor *muster.Cursor, time *time.Time) int
@@ -1139,6 +1142,10 @@ type ComplexityRoot struct {
 		Revision func(childComplexity int) int
 	}
 
+	RemoveServerPayload struct {
+		Revision func(childComplexity int) int
+	}
+
 	RemoveServicePayload struct {
 		Revision func(childComplexity int) int
 		Service  func(childComplexity int) int
@@ -1258,6 +1265,18 @@ type ComplexityRoot struct {
 	ScheduleVolumeBackupsPayload struct {
 		Record   func(childComplexity int) int
 		Revision func(childComplexity int) int
+	}
+
+	Server struct {
+		Address     func(childComplexity int) int
+		LastContact func(childComplexity int) int
+		Name        func(childComplexity int) int
+		Problems    func(childComplexity int) int
+		Role        func(childComplexity int) int
+		Status      func(childComplexity int) int
+		UpgradeNext func(childComplexity int) int
+		Version     func(childComplexity int) int
+		Votes       func(childComplexity int) int
 	}
 
 	ServerInfo struct {
@@ -1740,6 +1759,7 @@ type MutationResolver interface {
 	CreateAccessKey(ctx context.Context, input muster.CreateAccessKeyInput) (*CreateAccessKeyPayload, error)
 	RevokeAccessKey(ctx context.Context, input RevokeAccessKeyInput) (*RevokeAccessKeyPayload, error)
 	RotateAccessKey(ctx context.Context, input RotateAccessKeyInput) (*RotateAccessKeyPayload, error)
+	RemoveServer(ctx context.Context, input RemoveServerInput) (*RemoveServerPayload, error)
 	CreateJoinToken(ctx context.Context, input muster.CreateJoinTokenInput) (*CreateJoinTokenPayload, error)
 	RevokeJoinToken(ctx context.Context, input RevokeJoinTokenInput) (*RevokeJoinTokenPayload, error)
 	JoinNode(ctx context.Context, input muster.JoinNodeInput) (*muster.Joined, error)
@@ -1794,6 +1814,7 @@ type QueryResolver interface {
 	Whoami(ctx context.Context) (*muster.AccessKey, error)
 	AccessKeys(ctx context.Context, first *int, after *string) (*muster.AccessKeyConnection, error)
 	JoinTokens(ctx context.Context) ([]*muster.JoinToken, error)
+	Servers(ctx context.Context) ([]*muster.Server, error)
 	CertificateAuthorities(ctx context.Context) ([]*muster.CertificateAuthority, error)
 	AuditLog(ctx context.Context, filter *muster.AuditFilter, first *int, after *string) (*muster.AuditConnection, error)
 	Assignments(ctx context.Context, uid string, incarnation int64) (*muster.Assignments, error)
@@ -4381,6 +4402,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.JoinToken.Role(childComplexity), true
+	case "JoinToken.server":
+		if e.ComplexityRoot.JoinToken.Server == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JoinToken.Server(childComplexity), true
 	case "JoinToken.used":
 		if e.ComplexityRoot.JoinToken.Used == nil {
 			break
@@ -4938,6 +4965,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Mutation.RemoveNode(childComplexity, args["input"].(RemoveNodeInput)), true
+	case "Mutation.removeServer":
+		if e.ComplexityRoot.Mutation.RemoveServer == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_removeServer_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.RemoveServer(childComplexity, args["input"].(RemoveServerInput)), true
 	case "Mutation.removeService":
 		if e.ComplexityRoot.Mutation.RemoveService == nil {
 			break
@@ -6152,6 +6190,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Query.ServerInfo(childComplexity), true
+	case "Query.servers":
+		if e.ComplexityRoot.Query.Servers == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Query.Servers(childComplexity), true
 	case "Query.service":
 		if e.ComplexityRoot.Query.Service == nil {
 			break
@@ -6998,6 +7042,13 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RemoveNodePayload.Revision(childComplexity), true
 
+	case "RemoveServerPayload.revision":
+		if e.ComplexityRoot.RemoveServerPayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RemoveServerPayload.Revision(childComplexity), true
+
 	case "RemoveServicePayload.revision":
 		if e.ComplexityRoot.RemoveServicePayload.Revision == nil {
 			break
@@ -7349,6 +7400,61 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ScheduleVolumeBackupsPayload.Revision(childComplexity), true
+
+	case "Server.address":
+		if e.ComplexityRoot.Server.Address == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Server.Address(childComplexity), true
+	case "Server.lastContact":
+		if e.ComplexityRoot.Server.LastContact == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Server.LastContact(childComplexity), true
+	case "Server.name":
+		if e.ComplexityRoot.Server.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Server.Name(childComplexity), true
+	case "Server.problems":
+		if e.ComplexityRoot.Server.Problems == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Server.Problems(childComplexity), true
+	case "Server.role":
+		if e.ComplexityRoot.Server.Role == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Server.Role(childComplexity), true
+	case "Server.status":
+		if e.ComplexityRoot.Server.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Server.Status(childComplexity), true
+	case "Server.upgradeNext":
+		if e.ComplexityRoot.Server.UpgradeNext == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Server.UpgradeNext(childComplexity), true
+	case "Server.version":
+		if e.ComplexityRoot.Server.Version == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Server.Version(childComplexity), true
+	case "Server.votes":
+		if e.ComplexityRoot.Server.Votes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Server.Votes(childComplexity), true
 
 	case "ServerInfo.clusterShortId":
 		if e.ComplexityRoot.ServerInfo.ClusterShortID == nil {
@@ -9159,6 +9265,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("RemoveAppInput", ec.unmarshalInputRemoveAppInput),
 			graphql.NewInputUnmarshaler("RemoveImageInput", ec.unmarshalInputRemoveImageInput),
 			graphql.NewInputUnmarshaler("RemoveNodeInput", ec.unmarshalInputRemoveNodeInput),
+			graphql.NewInputUnmarshaler("RemoveServerInput", ec.unmarshalInputRemoveServerInput),
 			graphql.NewInputUnmarshaler("RemoveServiceInput", ec.unmarshalInputRemoveServiceInput),
 			graphql.NewInputUnmarshaler("RemoveVolumeInput", ec.unmarshalInputRemoveVolumeInput),
 			graphql.NewInputUnmarshaler("RenewCertificateInput", ec.unmarshalInputRenewCertificateInput),
@@ -9591,6 +9698,8 @@ type Query {
   ): AccessKeyConnection @auth(requires: ADMIN)
   "Lists the join tokens that have not expired."
   joinTokens: [JoinToken!] @auth(requires: ADMIN)
+  "Lists the servers of the cluster, sorted by name."
+  servers: [Server!] @auth(requires: VIEWER)
   "Lists the certificate authorities of the cluster, newest first. Empty if the server has no TLS."
   certificateAuthorities: [CertificateAuthority!] @auth(requires: VIEWER)
   "Reads the audit log, newest entry first: every attempt to change something, including refused ones."
@@ -9975,7 +10084,14 @@ type Mutation {
     "The key, and how long its current secret remains valid."
     input: RotateAccessKeyInput!
   ): RotateAccessKeyPayload @auth(requires: ADMIN)
-  "Creates a token with which machines join the cluster as nodes."
+  """
+  Removes one of several servers. If it runs, it stops. CONFLICT: the others could not go on without it.
+  """
+  removeServer(
+    "The server."
+    input: RemoveServerInput!
+  ): RemoveServerPayload @auth(requires: ADMIN)
+  "Creates a token with which machines join the cluster as nodes, or as servers."
   createJoinToken(
     "The settings of the token."
     input: CreateJoinTokenInput!
@@ -12585,6 +12701,8 @@ enum ConditionName {
   VOLUME_BACKUP_LATE
   "The last test restore of a volume with scheduled backups has failed."
   VOLUME_BACKUP_UNVERIFIED
+  "One of several servers is away or has a problem, or none of them would take over."
+  SERVERS_AT_RISK
   "The disk of the server's data is almost full. Everything still works."
   DISK_LOW
   "The database cannot be written because its disk is full, read-only or broken. Mutations are refused."
@@ -13618,6 +13736,8 @@ type JoinToken {
   role: NodeRole
   "The initial labels of nodes that join with the token."
   labels: Map!
+  "Whether servers join with the token, and not nodes."
+  server: Boolean!
   "The number of machines that may join with the token."
   uses: Int!
   "The machines that have joined with the token."
@@ -13632,9 +13752,9 @@ type JoinToken {
 
 "A machine that joined with a token."
 type TokenUse {
-  "The id of its node."
+  "The id of its node, or the name of a server."
   nodeId: ID!
-  "The id of the access key that was issued to it."
+  "The id of the access key that was issued to it; empty for a server."
   key: ID!
   "The time at which it joined."
   at: Time!
@@ -13652,6 +13772,8 @@ input CreateJoinTokenInput {
   role: NodeRole
   "The initial labels of the nodes."
   labels: Map
+  "Whether servers join with the token, and not nodes. A server gets all data and secrets of the cluster."
+  server: Boolean
 }
 
 "The result of ` + "`" + `createJoinToken` + "`" + `."
@@ -14594,6 +14716,64 @@ type UsagePoint {
   cpuPercent: Float!
   "Memory, in MiB."
   memoryMb: Int!
+}
+
+"One of the servers of a cluster, as the leader sees it."
+type Server {
+  "The name of the server."
+  name: String!
+  "The host and port at which the other servers and clients reach it."
+  address: String!
+  "The part that it plays."
+  role: ServerRole!
+  "Whether it answers and has all changes."
+  status: ServerStatus!
+  "Whether it votes in elections, and counts for the majority that must store each change."
+  votes: Boolean!
+  "Its version of muster; empty if it has not answered."
+  version: String!
+  "The time of its last answer; null if it has not answered this leader."
+  lastContact: Time
+  "What is wrong with it, such as a full disk or a clock that differs."
+  problems: [String!]!
+  "Whether it is the next one to upgrade. Set only while versions differ, and no server is away or behind."
+  upgradeNext: Boolean!
+}
+
+"The part that a server plays."
+enum ServerRole {
+  "It runs the registry. The other servers forward requests to it."
+  LEADER
+  "It has all data, votes, and can take over."
+  FOLLOWER
+  "It receives all data, and neither votes nor takes over: it is the second of two, or has just joined."
+  COPY
+  "It stores only the recent log, and answers no clients."
+  VOTE_ONLY
+}
+
+"The state of a server."
+enum ServerStatus {
+  "It has all changes and files, except those of the last seconds."
+  CURRENT
+  "It is copying changes or files."
+  BEHIND
+  "It answers, but cannot store or apply changes."
+  FAILING
+  "It does not answer."
+  UNREACHABLE
+}
+
+"The server to remove."
+input RemoveServerInput {
+  "The name of the server."
+  name: String!
+}
+
+"The result of ` + "`" + `removeServer` + "`" + `."
+type RemoveServerPayload {
+  "The revision at which the removal was recorded in the audit log."
+  revision: Int64!
 }
 `, BuiltIn: false},
 }
@@ -15801,6 +15981,8 @@ func (ec *executionContext) childFields_JoinToken(ctx context.Context, field gra
 		return ec.fieldContext_JoinToken_role(ctx, field)
 	case "labels":
 		return ec.fieldContext_JoinToken_labels(ctx, field)
+	case "server":
+		return ec.fieldContext_JoinToken_server(ctx, field)
 	case "uses":
 		return ec.fieldContext_JoinToken_uses(ctx, field)
 	case "used":
@@ -16569,6 +16751,14 @@ func (ec *executionContext) childFields_RemoveNodePayload(ctx context.Context, f
 	return nil, fmt.Errorf("no field named %q was found under type RemoveNodePayload", field.Name)
 }
 
+func (ec *executionContext) childFields_RemoveServerPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "revision":
+		return ec.fieldContext_RemoveServerPayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type RemoveServerPayload", field.Name)
+}
+
 func (ec *executionContext) childFields_RemoveServicePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "service":
@@ -16809,6 +16999,30 @@ func (ec *executionContext) childFields_ScheduleVolumeBackupsPayload(ctx context
 		return ec.fieldContext_ScheduleVolumeBackupsPayload_revision(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ScheduleVolumeBackupsPayload", field.Name)
+}
+
+func (ec *executionContext) childFields_Server(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_Server_name(ctx, field)
+	case "address":
+		return ec.fieldContext_Server_address(ctx, field)
+	case "role":
+		return ec.fieldContext_Server_role(ctx, field)
+	case "status":
+		return ec.fieldContext_Server_status(ctx, field)
+	case "votes":
+		return ec.fieldContext_Server_votes(ctx, field)
+	case "version":
+		return ec.fieldContext_Server_version(ctx, field)
+	case "lastContact":
+		return ec.fieldContext_Server_lastContact(ctx, field)
+	case "problems":
+		return ec.fieldContext_Server_problems(ctx, field)
+	case "upgradeNext":
+		return ec.fieldContext_Server_upgradeNext(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Server", field.Name)
 }
 
 func (ec *executionContext) childFields_ServerInfo(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -18133,6 +18347,20 @@ func (ec *executionContext) field_Mutation_removeNode_args(ctx context.Context, 
 	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
 		func(ctx context.Context, v any) (RemoveNodeInput, error) {
 			return ec.unmarshalNRemoveNodeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveNodeInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_removeServer_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (RemoveServerInput, error) {
+			return ec.unmarshalNRemoveServerInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveServerInput(ctx, v)
 		})
 	if err != nil {
 		return nil, err
@@ -30439,6 +30667,30 @@ func (ec *executionContext) fieldContext_JoinToken_labels(_ context.Context, fie
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Map")
 }
 
+func (ec *executionContext) _JoinToken_server(ctx context.Context, field graphql.CollectedField, obj *muster.JoinToken) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JoinToken_server(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Server, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JoinToken_server(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Boolean")
+}
+
 func (ec *executionContext) _JoinToken_uses(ctx context.Context, field graphql.CollectedField, obj *muster.JoinToken) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -34699,6 +34951,69 @@ func (ec *executionContext) fieldContext_Mutation_rotateAccessKey(ctx context.Co
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Mutation_rotateAccessKey_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_removeServer(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_removeServer(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RemoveServer(ctx, fc.Args["input"].(RemoveServerInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal *RemoveServerPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RemoveServerPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RemoveServerPayload) graphql.Marshaler {
+			return ec.marshalORemoveServerPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveServerPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_removeServer(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RemoveServerPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_removeServer_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -39589,6 +39904,57 @@ func (ec *executionContext) fieldContext_Query_joinTokens(_ context.Context, fie
 	return fc, nil
 }
 
+func (ec *executionContext) _Query_servers(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_servers(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Query().Servers(ctx)
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal []*muster.Server
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal []*muster.Server
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Server) graphql.Marshaler {
+			return ec.marshalOServer2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐServerᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_servers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Server(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Query_certificateAuthorities(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -43207,6 +43573,30 @@ func (ec *executionContext) fieldContext_RemoveNodePayload_revision(_ context.Co
 	return graphql.NewScalarFieldContext("RemoveNodePayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _RemoveServerPayload_revision(ctx context.Context, field graphql.CollectedField, obj *RemoveServerPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RemoveServerPayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RemoveServerPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("RemoveServerPayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _RemoveServicePayload_service(ctx context.Context, field graphql.CollectedField, obj *RemoveServicePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -44705,6 +45095,222 @@ func (ec *executionContext) _ScheduleVolumeBackupsPayload_revision(ctx context.C
 
 func (ec *executionContext) fieldContext_ScheduleVolumeBackupsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ScheduleVolumeBackupsPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _Server_name(ctx context.Context, field graphql.CollectedField, obj *muster.Server) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Server_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Server_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
+}
+
+func (ec *executionContext) _Server_address(ctx context.Context, field graphql.CollectedField, obj *muster.Server) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Server_address(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Address, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Server_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
+}
+
+func (ec *executionContext) _Server_role(ctx context.Context, field graphql.CollectedField, obj *muster.Server) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Server_role(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Role, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.ServerRole) graphql.Marshaler {
+			return ec.marshalNServerRole2githubᚗcomᚋmusterᚑcloudᚋmusterᚐServerRole(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Server_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Server", field, false, false, "ServerRole")
+}
+
+func (ec *executionContext) _Server_status(ctx context.Context, field graphql.CollectedField, obj *muster.Server) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Server_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.ServerStatus) graphql.Marshaler {
+			return ec.marshalNServerStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐServerStatus(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Server_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Server", field, false, false, "ServerStatus")
+}
+
+func (ec *executionContext) _Server_votes(ctx context.Context, field graphql.CollectedField, obj *muster.Server) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Server_votes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Votes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Server_votes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Server", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Server_version(ctx context.Context, field graphql.CollectedField, obj *muster.Server) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Server_version(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Version, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Server_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
+}
+
+func (ec *executionContext) _Server_lastContact(ctx context.Context, field graphql.CollectedField, obj *muster.Server) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Server_lastContact(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.LastContact, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Time) graphql.Marshaler {
+			return ec.marshalOTime2ᚖtimeᚐTime(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Server_lastContact(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Server", field, false, false, "Time")
+}
+
+func (ec *executionContext) _Server_problems(ctx context.Context, field graphql.CollectedField, obj *muster.Server) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Server_problems(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Problems, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Server_problems(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
+}
+
+func (ec *executionContext) _Server_upgradeNext(ctx context.Context, field graphql.CollectedField, obj *muster.Server) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Server_upgradeNext(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.UpgradeNext, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Server_upgradeNext(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Server", field, false, false, "Boolean")
 }
 
 func (ec *executionContext) _ServerInfo_version(ctx context.Context, field graphql.CollectedField, obj *muster.ServerInfo) (ret graphql.Marshaler) {
@@ -54168,7 +54774,7 @@ func (ec *executionContext) unmarshalInputCreateJoinTokenInput(ctx context.Conte
 		asMap["uses"] = 1
 	}
 
-	fieldsInOrder := [...]string{"ttl", "uses", "role", "labels"}
+	fieldsInOrder := [...]string{"ttl", "uses", "role", "labels", "server"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -54203,6 +54809,13 @@ func (ec *executionContext) unmarshalInputCreateJoinTokenInput(ctx context.Conte
 				return it, err
 			}
 			it.Labels = data
+		case "server":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("server"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Server = data
 		}
 	}
 	return it, nil
@@ -57331,6 +57944,48 @@ func (ec *executionContext) unmarshalInputRemoveNodeInput(ctx context.Context, o
 func UnmarshalRemoveNodeInput(ctx context.Context, raw any) (RemoveNodeInput, error) {
 	var out RemoveNodeInput
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "RemoveNodeInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputRemoveServerInput(ctx context.Context, obj any) (RemoveServerInput, error) {
+	var it RemoveServerInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRemoveServerInput unmarshals raw into the RemoveServerInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRemoveServerInput(ctx context.Context, raw any) (RemoveServerInput, error) {
+	var out RemoveServerInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RemoveServerInput", raw, &out)
 	return out, err
 }
 
@@ -63374,6 +64029,11 @@ func (ec *executionContext) _JoinToken(ctx context.Context, sel ast.SelectionSet
 			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
+		case "server":
+			out.Values[i] = ec._JoinToken_server(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
 		case "uses":
 			out.Values[i] = ec._JoinToken_uses(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
@@ -64245,6 +64905,13 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 		case "rotateAccessKey":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_rotateAccessKey(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "removeServer":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_removeServer(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -65449,6 +66116,12 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_joinTokens(ctx, field)
 				})
+		case "servers":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_servers(ctx, field)
+				})
 		case "certificateAuthorities":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
 				true, false,
@@ -66593,6 +67266,39 @@ func (ec *executionContext) _RemoveNodePayload(ctx context.Context, sel ast.Sele
 	return out
 }
 
+var removeServerPayloadImplementors = []string{"RemoveServerPayload"}
+
+func (ec *executionContext) _RemoveServerPayload(ctx context.Context, sel ast.SelectionSet, obj *RemoveServerPayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, removeServerPayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("RemoveServerPayload")
+		case "revision":
+			out.Values[i] = ec._RemoveServerPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var removeServicePayloadImplementors = []string{"RemoveServicePayload"}
 
 func (ec *executionContext) _RemoveServicePayload(ctx context.Context, sel ast.SelectionSet, obj *RemoveServicePayload) graphql.Marshaler {
@@ -67464,6 +68170,79 @@ func (ec *executionContext) _ScheduleVolumeBackupsPayload(ctx context.Context, s
 			}
 		case "revision":
 			out.Values[i] = ec._ScheduleVolumeBackupsPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var serverImplementors = []string{"Server"}
+
+func (ec *executionContext) _Server(ctx context.Context, sel ast.SelectionSet, obj *muster.Server) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, serverImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Server")
+		case "name":
+			out.Values[i] = ec._Server_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "address":
+			out.Values[i] = ec._Server_address(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "role":
+			out.Values[i] = ec._Server_role(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "status":
+			out.Values[i] = ec._Server_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "votes":
+			out.Values[i] = ec._Server_votes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "version":
+			out.Values[i] = ec._Server_version(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "lastContact":
+			out.Values[i] = ec._Server_lastContact(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "problems":
+			out.Values[i] = ec._Server_problems(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "upgradeNext":
+			out.Values[i] = ec._Server_upgradeNext(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -71990,6 +72769,11 @@ func (ec *executionContext) unmarshalNRemoveNodeInput2githubᚗcomᚋmusterᚑcl
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNRemoveServerInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveServerInput(ctx context.Context, v any) (RemoveServerInput, error) {
+	res, err := ec.unmarshalInputRemoveServerInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNRemoveServiceInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveServiceInput(ctx context.Context, v any) (RemoveServiceInput, error) {
 	res, err := ec.unmarshalInputRemoveServiceInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -72129,6 +72913,44 @@ func (ec *executionContext) unmarshalNScanVolumeBackupsInput2githubᚗcomᚋmust
 func (ec *executionContext) unmarshalNScheduleVolumeBackupsInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScheduleVolumeBackupsInput(ctx context.Context, v any) (ScheduleVolumeBackupsInput, error) {
 	res, err := ec.unmarshalInputScheduleVolumeBackupsInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNServer2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐServer(ctx context.Context, sel ast.SelectionSet, v *muster.Server) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Server!")
+		return graphql.Null
+	}
+	return ec._Server(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalNServerRole2githubᚗcomᚋmusterᚑcloudᚋmusterᚐServerRole(ctx context.Context, v any) (muster.ServerRole, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.ServerRole(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNServerRole2githubᚗcomᚋmusterᚑcloudᚋmusterᚐServerRole(ctx context.Context, sel ast.SelectionSet, v muster.ServerRole) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "ServerRole!")
+	}
+	return res
+}
+
+func (ec *executionContext) unmarshalNServerStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐServerStatus(ctx context.Context, v any) (muster.ServerStatus, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.ServerStatus(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNServerStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐServerStatus(ctx context.Context, sel ast.SelectionSet, v muster.ServerStatus) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "ServerStatus!")
+	}
+	return res
 }
 
 func (ec *executionContext) marshalNService2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐServiceᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Service) graphql.Marshaler {
@@ -74267,6 +75089,13 @@ func (ec *executionContext) marshalORemoveNodePayload2ᚖgithubᚗcomᚋmuster�
 	return ec._RemoveNodePayload(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalORemoveServerPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveServerPayload(ctx context.Context, sel ast.SelectionSet, v *RemoveServerPayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._RemoveServerPayload(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalORemoveServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveServicePayload(ctx context.Context, sel ast.SelectionSet, v *RemoveServicePayload) graphql.Marshaler {
 	if v == nil {
 		return graphql.Null
@@ -74445,6 +75274,25 @@ func (ec *executionContext) marshalOScheduleVolumeBackupsPayload2ᚖgithubᚗcom
 		return graphql.Null
 	}
 	return ec._ScheduleVolumeBackupsPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOServer2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐServerᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Server) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNServer2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐServer(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
 }
 
 func (ec *executionContext) marshalOServerInfo2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐServerInfo(ctx context.Context, sel ast.SelectionSet, v *muster.ServerInfo) graphql.Marshaler {

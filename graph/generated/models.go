@@ -334,6 +334,18 @@ type RemoveNodePayload struct {
 	Revision int64 `json:"revision"`
 }
 
+// The server to remove.
+type RemoveServerInput struct {
+	// The name of the server.
+	Name string `json:"name"`
+}
+
+// The result of `removeServer`.
+type RemoveServerPayload struct {
+	// The revision at which the removal was recorded in the audit log.
+	Revision int64 `json:"revision"`
+}
+
 // The service to remove.
 type RemoveServiceInput struct {
 	// The id or name of the service.

@@ -35,11 +35,12 @@ type conn struct {
 	acknowledged bool
 	hurried      bool // the reader is in the middle of a large message
 
-	control chan message
-	wake    chan struct{} // the writer has something else to do
-	leaving atomic.Bool   // the server is shutting down
-	writer  *writer
-	tasks   sync.WaitGroup
+	control  chan message
+	wake     chan struct{} // the writer has something else to do
+	informed atomic.Bool   // it gets announcements
+	leaving  atomic.Bool   // the server is shutting down
+	writer   *writer
+	tasks    sync.WaitGroup
 
 	mu         sync.Mutex
 	operations map[string]*operation

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/99designs/gqlgen/graphql"
@@ -35,6 +36,7 @@ type Handler struct {
 	upgrader  *websocket.Upgrader
 	bodies    chan struct{} // one token for each body above the usual limit
 	count     counters
+	notice    atomic.Pointer[[]byte] // of Announce; nil: none
 
 	mu         sync.Mutex
 	closing    bool
@@ -143,6 +145,13 @@ func pause(ctx context.Context, d time.Duration) {
 	case <-timer.C:
 	case <-ctx.Done():
 	}
+}
+
+func (h *Handler) ready() error {
+	if h.options.Ready == nil {
+		return nil
+	}
+	return h.options.Ready()
 }
 
 // refuse counts a refusal and returns an error for a limit.

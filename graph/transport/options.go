@@ -26,6 +26,8 @@ type Options struct {
 	AroundOperations []graphql.OperationMiddleware
 	AroundResponses  []graphql.ResponseMiddleware // run for each response and each event, for data loaders
 
+	// Ready returns an error while no operation may begin on an open WebSocket. Default: they always may.
+	Ready func() error
 	// Shortcuts returns the Shortcut for all requests with the document and the name of an operation, or nil. It must
 	// not look at the variables. No middleware runs for what a Shortcut answers. Default: there are none.
 	Shortcuts func(*graphql.OperationContext) *Shortcut

@@ -178,7 +178,10 @@ func (c *conn) initialise(ctx context.Context, payload json.RawMessage) bool {
 	}
 	c.asCaller = muster.WithPrincipal(ctx, principal)
 	c.ws.SetReadLimit(c.h.options.Limits.AgentBody)
-	return c.tell(ctx, acknowledgement())
+	open := c.tell(ctx, acknowledgement())
+	c.informed.Store(true)
+	c.poke()
+	return open
 }
 
 // subscribe starts an operation.
@@ -206,6 +209,10 @@ func (c *conn) subscribe(ctx context.Context, m incoming, b body) bool {
 			"the limit of %d operations on a connection is reached; complete some or open another connection",
 			c.h.options.Limits.Operations)
 		return c.tell(ctx, failed(encodeJSON(*m.ID), c.h.failure(ctx, e)))
+	}
+	if err := c.h.ready(); err != nil && c.end(op) {
+		b.release()
+		return c.tell(ctx, failed(encodeJSON(*m.ID), c.h.failure(ctx, err)))
 	}
 	size := len(b.bytes)
 	if b.token == nil { // a large body counts until its operation has ended

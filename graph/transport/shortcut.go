@@ -149,7 +149,7 @@ func (c *conn) shortcut(ctx context.Context, message []byte) (a attempt, handled
 	}
 	a.key = m.Payload.key()
 	shortcut, ok := c.h.shortcuts.get(a.key)
-	if !ok || !isPlainID(m.ID) || !c.hasRoomFor(m.ID) {
+	if !ok || !isPlainID(m.ID) || !c.hasRoomFor(m.ID) || c.h.ready() != nil {
 		return a, false
 	}
 	if shortcut.Waits {

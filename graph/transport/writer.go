@@ -24,12 +24,13 @@ type writer struct {
 
 	pingDue, progressDue atomic.Bool
 
-	mu      sync.Mutex // held for each step, by the goroutine or by an operation that writes its own result
-	members []*member
-	turn    int // index of the next subscription to deliver to
-	frame   []byte
-	behind  *member    // the member that is reading the change log
-	caught  chan error // result of that read
+	mu        sync.Mutex // held for each step, by the goroutine or by an operation that writes its own result
+	members   []*member
+	turn      int // index of the next subscription to deliver to
+	frame     []byte
+	announced *[]byte    // the last announcement that it wrote
+	behind    *member    // the member that is reading the change log
+	caught    chan error // result of that read
 }
 
 // tryLock locks the writer, unless it is busy or has messages that must be written first.
@@ -83,6 +84,9 @@ func (w *writer) step(ctx context.Context, pings *time.Timer) (busy bool, err er
 	if err == nil && len(w.c.control) > 0 {
 		busy, err = true, w.handle(<-w.c.control)
 		w.queued.Add(-1)
+	}
+	if err == nil {
+		err = w.announce()
 	}
 	if err != nil || len(w.members) == 0 {
 		return busy, err

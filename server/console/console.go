@@ -11,6 +11,7 @@ import (
 	"mime"
 	"net/http"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -121,8 +122,20 @@ func contentType(name string) string {
 	}
 }
 
+// serversHeader is muster.ServersHeader, which one of several servers has set before. The page may call them all.
+const serversHeader = "Muster-Servers"
+
+// plainAddress matches the addresses that a policy can name. That excludes those of IPv6.
+var plainAddress = regexp.MustCompile(`^[A-Za-z0-9.-]+:\d+$`)
+
 func setPolicy(h http.Header, policy string) {
-	h.Set("Content-Security-Policy", policy)
+	others := ""
+	for address := range strings.SplitSeq(h.Get(serversHeader), ",") {
+		if plainAddress.MatchString(address) {
+			others += " https://" + address + " wss://" + address
+		}
+	}
+	h.Set("Content-Security-Policy", strings.Replace(policy, "connect-src 'self'", "connect-src 'self'"+others, 1))
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")

@@ -20,6 +20,7 @@ var conditionTitles = map[muster.ConditionName]string{
 	muster.BackupLate:             "the backup of the server is late",
 	muster.VolumeBackupLate:       "the backup of a volume is late",
 	muster.VolumeBackupUnverified: "the backup of a volume could not be restored",
+	muster.ServersAtRisk:          "the servers need attention",
 	muster.DiskLow:                "the disk of the server is almost full",
 	muster.DiskFailed:             "the server cannot write its database",
 }
@@ -59,6 +60,8 @@ func (e Explainer) condition(c *muster.Condition) *muster.Why {
 			break
 		}
 		w.volumeBackups(c.Name)
+	case muster.ServersAtRisk:
+		w.advise(muster.Remedy{Title: "List the servers", Text: "see their state: %s", Command: "muster server list"})
 	case muster.DiskLow, muster.DiskFailed:
 		w.advise(muster.Remedy{
 			Title: "Check the disk", Text: "free space on the disk of the server's data directory, or repair it: %s",

@@ -5,6 +5,20 @@ const place = 'muster:key';
 export const base = new URL('..', import.meta.url);
 export const api = new URL('graphql', base);
 
+// With several servers, requests go to the next one after one has not answered.
+let server = base;
+let servers: URL[] = [];
+
+function learnServers(response: Response): void {
+  const addresses = response.headers.get('muster-servers')?.split(',') ?? [];
+  if (addresses.length > 0) servers = [base, ...addresses.map((address) => new URL(`https://${address}/`))];
+}
+
+function leaveServer(failed: URL): void {
+  const all = [...new Set(servers.map((url) => url.href))];
+  if (server === failed && all.length > 1) server = new URL(all[(all.indexOf(failed.href) + 1) % all.length]!);
+}
+
 export interface Session {
   key: string; // empty: the server asks for none
   name: string;
@@ -50,7 +64,18 @@ export async function reasonOf(response: Response): Promise<string> {
   return body?.errors?.[0]?.message ?? `The server, or a proxy in front of it, answered ${response.status}.`;
 }
 
-function send(url: URL, key: string, body: unknown, seconds = 90): Promise<Response> {
+async function send(path: string, key: string, body: unknown, seconds = 90): Promise<Response> {
+  const asked = server;
+  const response = await request(new URL(path, asked), key, body, seconds).catch((cause: unknown) => {
+    leaveServer(asked);
+    throw cause;
+  });
+  if (response.status === 503) leaveServer(asked);
+  learnServers(response);
+  return response;
+}
+
+function request(url: URL, key: string, body: unknown, seconds: number): Promise<Response> {
   return fetch(url, {
     method: 'POST',
     headers: { 'content-type': 'application/json', ...headersOf(key) },
@@ -62,8 +87,8 @@ function send(url: URL, key: string, body: unknown, seconds = 90): Promise<Respo
   });
 }
 
-async function post(url: URL, key: string, body: unknown): Promise<unknown> {
-  const response = await send(url, key, body).catch(() => {
+async function post(path: string, key: string, body: unknown): Promise<unknown> {
+  const response = await send(path, key, body).catch(() => {
     throw new Refusal(0, 'The server does not answer: is it running? Try again when it is.');
   });
   if (!response.ok) throw new Refusal(response.status, await reasonOf(response));
@@ -72,7 +97,7 @@ async function post(url: URL, key: string, body: unknown): Promise<unknown> {
 
 // ask sends a query or a mutation. It throws the first error of the answer.
 export async function ask<T>(key: string, query: string, variables?: unknown): Promise<T> {
-  const { data, errors } = (await post(api, key, { query, variables })) as Answer<T>;
+  const { data, errors } = (await post('graphql', key, { query, variables })) as Answer<T>;
   if (errors?.[0]) throw new Refusal(200, errors[0].message, errors[0].extensions?.code);
   return data;
 }
@@ -80,8 +105,8 @@ export async function ask<T>(key: string, query: string, variables?: unknown): P
 // socketOf returns the address of a WebSocket below the server. It carries the proof that this page has the server's
 // origin, which a WebSocket needs behind a proxy that changes the header Host.
 export async function socketOf(path: string, key: string): Promise<string> {
-  const response = await send(api, key, { query: '{ __typename }' }, 5).catch(() => null);
-  const url = new URL(path, base);
+  const response = await send('graphql', key, { query: '{ __typename }' }, 5).catch(() => null);
+  const url = new URL(path, server);
   url.protocol = url.protocol === 'https:' ? 'wss:' : 'ws:';
   return `${url.href}?origin-token=${response?.headers.get('muster-origin-token') ?? ''}`;
 }
@@ -108,7 +133,7 @@ async function whoIs(key: string): Promise<Session> {
 }
 
 async function redeem(code: string): Promise<string> {
-  return ((await post(new URL('sign-in', base), '', { code })) as { key: string }).key;
+  return ((await post('sign-in', '', { code })) as { key: string }).key;
 }
 
 // keep makes a key that of this tab, if it is valid.
@@ -160,7 +185,7 @@ export function forget(key: string): void {
 // end ends the session of a key at the server. It returns why that failed, or ''.
 export async function end(key: string): Promise<string> {
   try {
-    await post(new URL('sign-out', base), key, {});
+    await post('sign-out', key, {});
     return '';
   } catch (cause) {
     // An access key is no session, and a session that has ended cannot be ended.

@@ -414,6 +414,7 @@ export type ConditionName =
   | 'BACKUP_LATE'
   | 'VOLUME_BACKUP_LATE'
   | 'VOLUME_BACKUP_UNVERIFIED'
+  | 'SERVERS_AT_RISK'
   | 'DISK_LOW'
   | 'DISK_FAILED'
   | 'INSECURE';
@@ -662,6 +663,7 @@ export type CreateJoinTokenInput = {
   uses?: InputMaybe<Scalars['Int']['input']>;
   role?: InputMaybe<NodeRole>;
   labels?: InputMaybe<Scalars['Map']['input']>;
+  server?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type RevokeJoinTokenInput = {
@@ -782,6 +784,14 @@ export type TimelineFilter = {
   text?: InputMaybe<Scalars['String']['input']>;
   since?: InputMaybe<Scalars['Time']['input']>;
   until?: InputMaybe<Scalars['Time']['input']>;
+};
+
+export type ServerRole = 'LEADER' | 'FOLLOWER' | 'COPY' | 'VOTE_ONLY';
+
+export type ServerStatus = 'CURRENT' | 'BEHIND' | 'FAILING' | 'UNREACHABLE';
+
+export type RemoveServerInput = {
+  name: Scalars['String']['input'];
 };
 
 export type EntryFragment = {
@@ -1711,6 +1721,27 @@ export type CancelVolumeJobMutationVariables = Exact<{
 
 export type CancelVolumeJobMutation = { cancelVolumeJob?: { revision: number } | null };
 
+export type ServerListQueryVariables = Exact<{ [key: string]: never }>;
+
+export type ServerListQuery = {
+  servers?: Array<{
+    name: string;
+    address: string;
+    role: ServerRole;
+    status: ServerStatus;
+    votes: boolean;
+    version: string;
+    problems: Array<string>;
+    upgradeNext: boolean;
+  }> | null;
+};
+
+export type RemoveServerMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+}>;
+
+export type RemoveServerMutation = { removeServer?: { revision: number } | null };
+
 export const Overview: Operation<OverviewSubscription, OverviewSubscriptionVariables> = {
   text: 'fragment Explanation on Why {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  summary\n  because\n  remedies {\n    title\n    text\n    command\n    host\n    mutation\n    requires\n    affects\n    object\n  }\n}\n\nfragment Line on Summary {\n  kind\n  id\n  name\n  state\n  severity\n  stale\n  reason\n  nodeId\n  instanceId\n  appId\n  image\n  address\n  release\n  ready\n  count\n  cpuPercent\n  cpuCapacity\n  memoryMb\n  memoryCapacityMb\n}\n\nfragment Problems on Why {\n  state\n  severity\n  summary\n  because\n  problemCount\n  problems(first: 30) {\n    ...Explanation\n  }\n}\n\nsubscription Overview($after: Cursor, $at: Time) {\n  overview(after: $after, at: $at) {\n    at\n    reset\n    cursor\n    gap\n    accessChanged\n    updated {\n      ...Line\n    }\n    removed {\n      kind\n      id\n    }\n    changes {\n      revision\n      kind\n      objectId\n      objectName\n    }\n    why {\n      ...Problems\n    }\n  }\n}',
   past: null,
@@ -1970,4 +2001,14 @@ export const CancelVolumeJob: Operation<CancelVolumeJobMutation, CancelVolumeJob
   text: 'mutation CancelVolumeJob($id: ID!) {\n  cancelVolumeJob(input: {id: $id}) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
+};
+export const ServerList: Operation<ServerListQuery, ServerListQueryVariables> = {
+  text: 'query ServerList {\n  servers {\n    name\n    address\n    role\n    status\n    votes\n    version\n    problems\n    upgradeNext\n  }\n}',
+  past: null,
+  role: 'VIEWER',
+};
+export const RemoveServer: Operation<RemoveServerMutation, RemoveServerMutationVariables> = {
+  text: 'mutation RemoveServer($name: String!) {\n  removeServer(input: {name: $name}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'ADMIN',
 };

@@ -6,12 +6,20 @@ import { Opens, WhoCan } from '../parts/action';
 import { Code } from '../parts/copy';
 import { Ask, Field, textOf } from '../parts/dialog';
 import { Lines } from '../parts/lines';
-import { Page } from '../parts/page';
+import { Page, Sections } from '../parts/page';
+import { Servers } from '../parts/servers';
 
 export function MachinesPage(): ReactNode {
+  const { at } = useConsole();
   return (
     <Page title="Machines" source={{ op: MachineList, command: 'muster node list' }} actions={<AddMachine />}>
-      <Lines kind="NODE" noun="machine" empty="No machine has joined yet." />
+      <Sections
+        label="Kind"
+        parts={{
+          Machines: <Lines kind="NODE" noun="machine" empty="No machine has joined yet." />,
+          Servers: !at && <Servers />,
+        }}
+      />
     </Page>
   );
 }

@@ -1,0 +1,219 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/auth"
+)
+
+const (
+	// suspectAfter is the time without an answer after which the client asks a server whether it is ready. The server
+	// has as long again for that, so the client moves to another one after 2 s.
+	suspectAfter = time.Second
+	// mostServers limits the addresses that are taken from a server.
+	mostServers = 16
+)
+
+var errMoved = errors.New("it does not answer, and the client has moved to another server")
+
+// servers are those of the cluster that a client can move to.
+type servers struct {
+	mu      sync.Mutex
+	known   []string
+	moved   bool            // the client has left the server of its URL
+	stay    context.Context // ends when the client moves
+	leave   context.CancelFunc
+	looking chan struct{} // closed at the end of the present search; nil: there is none
+}
+
+// present returns a context that ends when the client moves, and the servers that it can move to.
+func (s *servers) present() (context.Context, []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stay == nil {
+		s.stay, s.leave = context.WithCancel(context.Background())
+	}
+	return s.stay, s.known
+}
+
+// learn stores the addresses that a server has named. The access key may go there only if a certificate proves at any
+// address that it is a server of this cluster.
+func (c *Client) learn(addresses []string) {
+	config := c.options.Transport.TLSClientConfig
+	if config == nil || config.ServerName != auth.ServerName || c.address().Path != apiPath {
+		return
+	}
+	addresses = slices.DeleteFunc(addresses[:min(len(addresses), mostServers)], func(address string) bool {
+		_, _, err := net.SplitHostPort(address)
+		return err != nil
+	})
+	s := &c.servers
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(addresses) == 0 && s.moved { // the only server that is left after a recovery
+		addresses = []string{c.address().Host}
+	}
+	if slices.Equal(s.known, addresses) {
+		return
+	}
+	if s.known = addresses; c.options.OnServers != nil {
+		c.options.OnServers(slices.Clone(addresses))
+	}
+}
+
+// findServer moves to another server if the present one is not ready and the other is. Concurrent calls share a search.
+func (c *Client) findServer(ctx context.Context) {
+	s := &c.servers
+	s.mu.Lock()
+	if s.looking == nil && len(s.known) > 0 {
+		s.looking = make(chan struct{})
+		go c.search(c.address(), s.known)
+	}
+	done := s.looking
+	s.mu.Unlock()
+	if done != nil {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (c *Client) search(from *url.URL, known []string) {
+	var to *url.URL
+	if !c.isReady(from) {
+		results, asked := make(chan *url.URL, len(known)), 0
+		for _, address := range known {
+			if at := (&url.URL{Scheme: "https", Host: address, Path: apiPath}); address != from.Host {
+				asked++
+				go func() { results <- map[bool]*url.URL{true: at}[c.isReady(at)] }()
+			}
+		}
+		for ; asked > 0 && to == nil; asked-- {
+			to = <-results
+		}
+	}
+	s := &c.servers
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if to != nil && c.endpoint.CompareAndSwap(from, to) && s.stay != nil {
+		s.leave()
+		s.stay, s.moved = nil, true
+	}
+	close(s.looking)
+	s.looking = nil
+}
+
+func (c *Client) isReady(api *url.URL) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), suspectAfter)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, api.JoinPath("..", "readyz").String(), nil)
+	if err != nil {
+		return false
+	}
+	response, err := c.options.Transport.RoundTrip(request)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	_, _ = io.CopyN(io.Discard, response.Body, 4<<10) // so that the connection is used again
+	return response.StatusCode == http.StatusOK
+}
+
+// suspect checks the server at an interval, and calls abort when the client moves, until stop is called.
+func (c *Client) suspect(stay context.Context, every time.Duration, abort func()) (stop func()) {
+	ctx, cancel := context.WithCancel(stay)
+	release := context.AfterFunc(stay, abort)
+	go func() {
+		for every > 0 {
+			select {
+			case <-time.After(every):
+				c.findServer(ctx)
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return func() {
+		release()
+		cancel()
+	}
+}
+
+// sendToAny sends a request. If it has not reached its server, and the client finds another, it sends it there.
+func (c *Client) sendToAny(request *http.Request) (*http.Response, error) {
+	if request.Body != nil && request.GetBody == nil { // it can be sent only once
+		c.findServer(request.Context())
+	}
+	for moves := 0; ; moves++ {
+		stay, known := c.servers.present()
+		if len(known) == 0 {
+			return c.httpClient().Do(request)
+		}
+		if at := c.address(); at.Host != request.URL.Host {
+			request = request.Clone(request.Context())
+			request.URL.Scheme, request.URL.Host, request.Host = at.Scheme, at.Host, at.Host
+		}
+		response, sent, err := c.sendWatched(stay, request)
+		if err == nil && response.StatusCode != http.StatusServiceUnavailable {
+			return response, nil
+		}
+		c.findServer(request.Context())
+		switch {
+		case err == nil || stay.Err() == nil:
+			return response, err
+		case sent || moves == len(known) || !rewind(request):
+			return nil, &muster.Error{Code: muster.Unavailable, Err: err, Message: "the server at " + request.URL.Host +
+				" was lost during the request, which may or may not have happened; another server answers now"}
+		}
+	}
+}
+
+// rewind reports whether a request can be sent again.
+func rewind(request *http.Request) bool {
+	if request.GetBody == nil {
+		return request.Body == nil
+	}
+	var err error
+	request.Body, err = request.GetBody()
+	return err == nil
+}
+
+// sendWatched sends a request, and aborts it if the client moves before the response begins.
+func (c *Client) sendWatched(stay context.Context, request *http.Request) (_ *http.Response, sent bool, err error) {
+	var connected atomic.Bool
+	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(request.Context(), &httptrace.ClientTrace{
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	}))
+	stop := c.suspect(stay, suspectAfter, func() { cancel(errMoved) })
+	response, err := c.httpClient().Do(request.WithContext(ctx))
+	stop()
+	if err != nil {
+		cancel(nil)
+		return nil, connected.Load(), err
+	}
+	response.Body = releasing{response.Body, cancel}
+	return response, true, nil
+}
+
+// releasing ends the context of a request when its response is closed.
+type releasing struct {
+	io.ReadCloser
+	cancel context.CancelCauseFunc
+}
+
+func (r releasing) Close() error {
+	defer r.cancel(nil)
+	return r.ReadCloser.Close()
+}

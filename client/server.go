@@ -1,0 +1,27 @@
+package client
+
+import (
+	"context"
+
+	"github.com/Khan/genqlient/graphql"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client/operations"
+)
+
+// Servers returns the servers of the cluster, sorted by name.
+func (c *Client) Servers(ctx context.Context) ([]*muster.Server, error) {
+	answer, err := repeat(ctx, c, operations.ListServers)
+	if err != nil {
+		return nil, err
+	}
+	return answer.Servers, nil
+}
+
+// RemoveServer removes one of several servers. It returns CONFLICT if the others could not go on without it.
+func (c *Client) RemoveServer(ctx context.Context, name string) error {
+	_, err := once(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.RemoveServerResponse, error) {
+		return operations.RemoveServer(ctx, api, name)
+	})
+	return err
+}

@@ -1,0 +1,22 @@
+package graph
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/graph/generated"
+)
+
+func (r *queryResolver) Servers(context.Context) ([]*muster.Server, error) {
+	return r.registry.ListServers(), nil
+}
+
+func (r *mutationResolver) RemoveServer(
+	ctx context.Context, input generated.RemoveServerInput,
+) (*generated.RemoveServerPayload, error) {
+	revision, err := r.registry.RemoveServer(ctx, input.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.RemoveServerPayload{Revision: revision}, nil
+}

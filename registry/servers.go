@@ -1,0 +1,106 @@
+package registry
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Servers are the servers of the cluster, of which this one leads.
+type Servers interface {
+	List() []*muster.Server
+	// Risks returns what could stop the servers, and since when there is a risk. The reason is empty if there is none.
+	Risks() (reason string, since time.Time)
+	// Leads returns false while another server may have taken over.
+	Leads() bool
+	// Remove removes a server. It calls before after its checks, and changes nothing if that fails.
+	Remove(name string, before func() error) error
+}
+
+// ListServers returns the servers, sorted by name.
+func (r *Registry) ListServers() []*muster.Server {
+	if r.Servers == nil {
+		return []*muster.Server{}
+	}
+	return r.Servers.List()
+}
+
+// RemoveServer removes a server. CONFLICT: the others could not go on without it.
+func (r *Registry) RemoveServer(ctx context.Context, name string) (revision int64, err error) {
+	if err := wholeCluster(ctx); err != nil {
+		return 0, err
+	}
+	if r.Servers == nil {
+		return 0, muster.Errorf(muster.NotFound, "there is no server %.80q: see muster server list", name)
+	}
+	p := muster.PrincipalOf(ctx)
+	p.Target = name
+	// The audit comes first, because a leader that removes itself can write nothing afterwards.
+	err = r.Servers.Remove(name, func() (err error) {
+		revision, err = r.mutate(muster.WithPrincipal(ctx, p), func(View, *Writes) error { return nil })
+		return err
+	})
+	return revision, err
+}
+
+// Leading returns UNAVAILABLE while another server may have taken over, so that the state here may be old.
+func (r *Registry) Leading() error {
+	if r.Servers != nil && !r.Servers.Leads() {
+		return muster.Errorf(muster.Unavailable, "this server may no longer be the leader: try again")
+	}
+	return nil
+}
+
+// serversCondition returns SERVERS_AT_RISK, or nil.
+func (r *Registry) serversCondition() *muster.Condition {
+	if r.Servers == nil {
+		return nil
+	}
+	reason, since := r.Servers.Risks()
+	if reason == "" {
+		return nil
+	}
+	since = state.Stamp(since)
+	return &muster.Condition{Name: muster.ServersAtRisk, Status: muster.Holds, Reason: reason, Since: since}
+}
+
+// CheckServerToken returns FORBIDDEN unless a server may join with the caller's token. id identifies that server.
+func (r *Registry) CheckServerToken(ctx context.Context, id string) error {
+	_, _, err := serverToken(r.View(), muster.PrincipalOf(ctx), id)
+	return err
+}
+
+func serverToken(v View, p muster.Principal, id string) (t *muster.JoinToken, repeated bool, err error) {
+	const create = "create one with muster token create --server"
+	switch t = v.Token(p.Token); {
+	case t == nil:
+		err = muster.Errorf(muster.Unauthenticated, "the join token was revoked: "+create)
+	case !t.Server:
+		err = muster.Errorf(muster.Forbidden, "the join token %s is for agents, and remains unused: "+create, t.ID)
+	case slices.ContainsFunc(t.Used, func(use muster.TokenUse) bool { return use.Machine == id }):
+		repeated = true
+	case t.Left() == 0:
+		err = muster.Errorf(muster.Forbidden, "the join token %s has been used by %s: "+create, t.ID, usersOf(t))
+	}
+	return t, repeated, err
+}
+
+// UseServerToken records that a server joins with the caller's token. A repeated call uses the token only once.
+func (r *Registry) UseServerToken(ctx context.Context, name, id string) error {
+	p := muster.PrincipalOf(ctx)
+	_, err := r.mutate(ctx, func(v View, w *Writes) error {
+		t, repeated, err := serverToken(v, p, id)
+		if err != nil || repeated {
+			return err
+		}
+		next := t.Clone()
+		next.Used = append(next.Used,
+			muster.TokenUse{NodeID: muster.NodeID(name), Machine: id, At: state.Stamp(r.opts.Now()), Addr: p.Addr})
+		w.Token(next, "used by the server "+name)
+		return nil
+	})
+	return err
+}

@@ -1,0 +1,181 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/quorum"
+)
+
+// membersEvery is the interval at which a term looks at the other servers.
+const membersEvery = 250 * time.Millisecond
+
+// members implements registry.Servers for a term.
+type members struct {
+	t          *term
+	leadership atomic.Pointer[quorum.Leadership] // nil: the server is the only one
+	seen       atomic.Pointer[membersSeen]       // nil: the same
+}
+
+// membersSeen is the last look at the servers.
+type membersSeen struct {
+	addresses []string // of the servers that answer clients
+	header    string   // the same, for muster.ServersHeader
+	hosts     hosts    // of all servers, without loopback
+	risks     string
+	since     time.Time
+}
+
+func (m *members) List() []*muster.Server {
+	if r := m.leadership.Load(); r != nil {
+		return r.Servers()
+	}
+	o := m.t.options
+	return []*muster.Server{{
+		Name: o.Several.Name, Address: m.t.Addr().String(), Role: muster.ServerLeader, Status: muster.ServerCurrent,
+		Votes: true, Version: o.Version, LastContact: new(time.Now().UTC().Truncate(time.Second)), Problems: []string{},
+	}}
+}
+
+func (m *members) Risks() (string, time.Time) {
+	if seen := m.seen.Load(); seen != nil {
+		return seen.risks, seen.since
+	}
+	return "", time.Time{}
+}
+
+func (m *members) Leads() bool {
+	r := m.leadership.Load()
+	return r == nil || r.Holds()
+}
+
+func (m *members) Remove(name string, before func() error) error {
+	r := m.leadership.Load()
+	switch {
+	case r != nil:
+		return r.Remove(name, before)
+	case name == m.t.options.Several.Name:
+		return muster.Errorf(muster.Conflict, "%s is the only server: let another join first", name)
+	}
+	return muster.Errorf(muster.NotFound, "there is no server %.80q: see muster server list", name)
+}
+
+// yield hands the leadership over, so that the others need not wait for their timeout.
+func (m *members) yield() {
+	if r := m.leadership.Load(); r != nil {
+		r.Yield()
+	}
+}
+
+// spread returns once the files of images and uploads are on another server too.
+func (m *members) spread(ctx context.Context) error {
+	if r := m.leadership.Load(); r != nil {
+		return r.Spread(ctx)
+	}
+	return nil
+}
+
+// gathered waits until a new leader has the files of the other servers.
+func (m *members) gathered(ctx context.Context) {
+	if r := m.leadership.Load(); r != nil {
+		r.Gathered(ctx)
+	}
+}
+
+// watch looks at the servers until ctx ends, and tells clients their addresses.
+func (m *members) watch(ctx context.Context) error {
+	select {
+	case <-m.t.grouped:
+	case <-ctx.Done():
+		return nil
+	}
+	for m.refresh(); pause(ctx, membersEvery); {
+		m.refresh()
+	}
+	return nil
+}
+
+func (m *members) refresh() {
+	before := cmp.Or(m.seen.Load(), &membersSeen{})
+	now := m.look(before)
+	if m.seen.Store(now); now.header != before.header {
+		payload, _ := json.Marshal(map[string]any{"servers": now.addresses}) // only texts
+		m.t.transport.Announce(payload)
+	}
+}
+
+func (m *members) look(before *membersSeen) *membersSeen {
+	g := m.t.group.Load()
+	now := &membersSeen{hosts: hosts{}, risks: strings.Join(m.leadership.Load().Risks(), "; and "), since: before.since}
+	if before.risks == "" {
+		now.since = time.Now()
+	}
+	for _, p := range g.Peers() {
+		if !p.ID.VoteOnly() {
+			now.addresses = append(now.addresses, p.Address)
+		}
+	}
+	slices.Sort(now.addresses)
+	now.header = strings.Join(now.addresses, ",")
+	for _, address := range now.addresses {
+		now.hosts[address] = true
+	}
+	for _, host := range g.AllHosts() {
+		now.hosts[host] = true
+	}
+	return now
+}
+
+// decorate tells a client where the other servers are. It also lets the console of one server call the others: a
+// request of such a page is treated like that of a program, which has no rights but those of its key. It returns false
+// if it has answered the request.
+func (m *members) decorate(w http.ResponseWriter, r *http.Request) bool {
+	seen, header := m.seen.Load(), w.Header()
+	if seen == nil {
+		return true
+	}
+	header.Set(muster.ServersHeader, seen.header)
+	origin := r.Header.Get("Origin")
+	if host, secure := strings.CutPrefix(origin, "https://"); !secure || !seen.hosts[host] && !seen.hosts[host+":443"] {
+		return true
+	}
+	r.Header.Del("Origin")
+	r.Header.Del("Sec-Fetch-Site")
+	header.Set("Access-Control-Allow-Origin", origin)
+	header.Add("Vary", "Origin")
+	if r.Method != http.MethodOptions {
+		return true
+	}
+	header.Set("Access-Control-Allow-Methods", "GET, POST")
+	header.Set("Access-Control-Allow-Headers", "Authorization, Content-Type")
+	header.Set("Access-Control-Max-Age", "600")
+	w.WriteHeader(http.StatusNoContent)
+	return false
+}
+
+func (m *members) metrics() []metric {
+	each := func(name, help string, holds func(*muster.Server) bool) metric {
+		return metric{name: name, help: help, kind: prometheus.GaugeValue, label: "server", read: func(e emit) {
+			for _, s := range m.List() {
+				e(map[bool]float64{true: 1}[holds(s)], s.Name)
+			}
+		}}
+	}
+	return []metric{
+		each("muster_servers_current", "1 for each server that answers and has all changes, otherwise 0.",
+			func(s *muster.Server) bool { return s.Status == muster.ServerCurrent }),
+		each("muster_servers_leader", "1 for the leader, 0 for the other servers.",
+			func(s *muster.Server) bool { return s.Role == muster.ServerLeader }),
+		each("muster_servers_voting", "1 for each server that votes, otherwise 0.",
+			func(s *muster.Server) bool { return s.Votes }),
+	}
+}

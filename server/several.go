@@ -1,0 +1,197 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/quorum"
+	"github.com/muster-cloud/muster/registry/store"
+)
+
+// authorityEvery is the interval at which a follower looks for a new certificate authority in its database.
+// A join token that was created after a rotation trusts only the new one.
+const authorityEvery = 50 * time.Millisecond
+
+// groupOptions returns the settings of this server as one of several.
+func (s *Server) groupOptions() quorum.Options {
+	o := s.options
+	g := quorum.Options{
+		DataDir: o.DataDir, Version: o.Version, Settings: o.shared(), Timeout: o.Several.ElectionTimeout,
+		Disk: func() error { return writable(o.DataDir) }, Now: o.Now, Logger: s.log,
+		KeptEntries: o.Several.keptEntries,
+	}
+	if s.store == nil {
+		return g
+	}
+	g.Database = s.store
+	g.Folders = []quorum.Folder{
+		{Name: imagesDir, Partial: ".import-", Edit: s.images.Edit},
+		{Name: uploadsDir, Partial: ".partial-", Edit: func(edit func() error) error { return edit() }},
+	}
+	for _, name := range o.hostNames() {
+		if !loopback(name) {
+			g.Hosts = append(g.Hosts, net.JoinHostPort(hostOf(name), s.port()))
+		}
+	}
+	return g
+}
+
+func (s *Server) port() string {
+	_, port, _ := net.SplitHostPort(s.Addr().String())
+	return port
+}
+
+// openMember opens one of several servers. joined has what a server gets when it joins, or is nil.
+func (s *Server) openMember(ctx context.Context, m *quorum.Member, joined *joinAnswer) error {
+	o := s.options
+	if m.Removed {
+		return m.RemovedError(o.DataDir)
+	}
+	if err := o.checkSeveral("this server is one of several. It"); err != nil {
+		return err
+	}
+	if at := o.Several.advertised(s.port()); at != "" && at != m.Address {
+		return muster.InvalidField("advertise", "the other servers know this one as %s; to change that, remove it "+
+			"with muster server remove, empty its data directory, and join again", m.Address)
+	}
+	s.cluster = m.Cluster
+	if err := s.openReplica(ctx, m, joined); err != nil {
+		return err
+	}
+	if joined != nil {
+		if err := m.Begin(o.DataDir); err != nil {
+			return err
+		}
+	}
+	g, err := quorum.Open(m, s.groupOptions())
+	if err != nil {
+		return err
+	}
+	s.become(g)
+	return nil
+}
+
+// openReplica locks the data directory, and opens the data of a member that has any.
+func (s *Server) openReplica(ctx context.Context, m *quorum.Member, joined *joinAnswer) (err error) {
+	if m.ID.VoteOnly() {
+		s.authority = nil
+		s.unlock, err = store.Reserve(s.options.DataDir)
+		return err
+	}
+	if err := s.openData(ctx, true); err != nil {
+		return err
+	}
+	if joined != nil {
+		if err := s.keepJoined(joined); err != nil {
+			return err
+		}
+	}
+	if err := s.openGivenCertificate(); err != nil {
+		return err
+	}
+	return s.authority.follow(ctx, m.Cluster)
+}
+
+// become makes the server one of several.
+func (s *Server) become(g *quorum.Group) {
+	if s.store != nil {
+		s.store.Replicate(g)
+	}
+	s.peerCalls = g.Handler()
+	s.group.Store(g)
+	close(s.grouped)
+}
+
+// runMember leads whenever this server is elected, until ctx ends or the server is removed.
+func (s *Server) runMember(ctx context.Context) error {
+	g := s.group.Load()
+	var following sync.WaitGroup
+	defer following.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if s.store != nil {
+		following.Go(func() { s.followAuthority(ctx) })
+	}
+	if s.options.NewAdminKey && s.store != nil && s.first == nil {
+		following.Go(func() { s.fetchAdminKey(ctx, g) })
+	}
+	for {
+		r, err := g.Lead(ctx)
+		if ctx.Err() != nil {
+			return nil
+		} else if err != nil {
+			return context.Cause(g.Ended())
+		}
+		err = s.lead(ctx, r)
+		if lost := r.Err() != nil; err != nil && !lost && ctx.Err() == nil {
+			s.log.Error("this server was elected, but cannot lead", "err", err)
+			r.End()
+			pause(ctx, s.options.Several.ElectionTimeout)
+		} else {
+			r.End()
+		}
+	}
+}
+
+// lead runs a term. A take-over is a restart that happens on another machine.
+func (s *Server) lead(ctx context.Context, r *quorum.Leadership) error {
+	if err := errors.Join(s.store.TakeOver(r), s.authority.follow(r, s.cluster)); err != nil {
+		return err
+	}
+	t, err := s.newTerm(r)
+	if err == nil {
+		t.follow(r)
+		t.members.refresh()
+		s.log.Info("this server leads")
+		err = t.run(ctx, s.group.Load().Notify, func(limit context.Context) error { return s.endTerm(ctx, limit, t) })
+	}
+	return errors.Join(err, t.close())
+}
+
+// followAuthority activates a certificate authority that the leader has stored.
+func (s *Server) followAuthority(ctx context.Context) {
+	var seen uint64
+	for failed := false; pause(ctx, authorityEvery); {
+		applied := s.store.Applied()
+		if applied == seen && !failed {
+			continue
+		}
+		seen = applied
+		err := s.authority.follow(ctx, s.cluster)
+		if err != nil && !failed && ctx.Err() == nil {
+			s.log.Warn("the certificate authority was not read again; retrying", "err", err)
+		}
+		failed = err != nil
+	}
+}
+
+// adminKeyPath is the call by which a member with --new-admin-key asks the leader for a key.
+const adminKeyPath = quorum.Prefix + "admin-key"
+
+func (t *term) serveAdminKey(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path != adminKeyPath {
+		http.NotFound(w, r)
+		return
+	}
+	text, err := t.registry.RecoverAdminKey(r.Context(), adminKeyName)
+	writeResult(w, text, err)
+}
+
+// fetchAdminKey replaces admin.key, as soon as there is a leader.
+func (s *Server) fetchAdminKey(ctx context.Context, g *quorum.Group) {
+	for pause(ctx, s.options.Several.ElectionTimeout/5) {
+		var text string
+		if leader, _ := g.Leader(); leader.ID == "" || g.Call(ctx, leader, adminKeyPath, true, &text) != nil {
+			continue
+		}
+		if err := s.keepAdminKey(AdminKeyFile(s.options.DataDir), text); err != nil {
+			s.log.Error("the new ADMIN key was not stored; start again with --new-admin-key", "err", err)
+		}
+		return
+	}
+}

@@ -1,0 +1,186 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/quorum"
+	"github.com/muster-cloud/muster/registry"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// deposedTimeout is drainTimeout for a server that no longer leads. Its requests cannot succeed.
+const deposedTimeout = 500 * time.Millisecond
+
+// term is one run of the registry, with all that depends on it. A single server has one term. Of several servers, the
+// leader begins one each time that it is elected.
+type term struct {
+	*Server
+	hub       *watch.Hub
+	registry  *registry.Registry
+	transport *transport.Handler
+	auth      *authenticator
+	execs     execs
+	discovery *discovery
+	backups   *backups
+	members   members
+	handler   http.Handler
+
+	requests sync.RWMutex // each request holds it for reading
+	stopping atomic.Bool
+	released sync.Once
+	deposed  chan struct{} // closed when the leadership ends
+}
+
+// newTerm creates the parts in order of their dependencies: hub, registry, schema, transport, routes. The caller must
+// close the term, also after an error.
+func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
+	o := s.options
+	t = &term{Server: s, hub: watch.New(s.store, watch.Options{}), discovery: &discovery{}}
+	t.deposed = make(chan struct{})
+	t.members.t, t.backups = t, &backups{s: t}
+	if err := t.backups.open(ctx); err != nil {
+		return t, err
+	}
+	rules := o.registry()
+	rules.Probe = t.heard(newProbe(s.Addr(), s.authority))
+	deps := registry.Deps{
+		Store: s.store, History: s.store, Hub: t.hub, Agents: s.agents, Logger: s.log, KeysChanged: t.expel,
+		RolloutStep: o.RolloutStep, Backups: t.backups, Uploads: s.uploads, HasVolumeTarget: s.repositories != nil,
+		ImageSource: imageSource{s.images, t}, Logins: s.store, Feed: t.discovery, Servers: &t.members,
+	}
+	if s.authority != nil {
+		deps.Certificates = s.authority
+	}
+	if t.registry, err = registry.Open(ctx, deps, rules); err != nil {
+		return t, err
+	}
+	if err := t.discovery.open(ctx, t.registry, o); err != nil {
+		return t, err
+	}
+	t.auth = newAuthenticator(t)
+	t.transport = t.graphql()
+	t.handler = ownPages(o.AllowedOrigins, t.mux())
+	return t, nil
+}
+
+// run runs the registry until stop ends, the term is deposed or a part fails. It calls begun when it can answer
+// requests, and drain to end them.
+func (t *term) run(stop context.Context, begun func(), drain func(context.Context) error) error {
+	group, failed := errgroup.WithContext(stop)
+	// The registry outlives stop, because running requests still need it.
+	background, stopRegistry := context.WithCancel(context.WithoutCancel(stop))
+	defer stopRegistry()
+	group.Go(func() error { return t.registry.Run(background) })
+	if err := t.welcome(stop); err != nil {
+		if stop.Err() != nil { // stopped before the start
+			err = nil
+		}
+		stopRegistry()
+		return errors.Join(err, group.Wait())
+	}
+	t.registry.Listening()
+	group.Go(func() error { return t.sweepFiles(background) })
+	group.Go(func() error { return t.discovery.run(background) })
+	group.Go(func() error { return t.backups.run(background) })
+	group.Go(func() error { return t.members.watch(background) })
+	t.current.Store(t)
+	begun()
+	limit := drainTimeout
+	select {
+	case <-failed.Done():
+		t.members.yield()
+	case <-t.deposed:
+		limit = deposedTimeout
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(stop), limit)
+	defer cancel()
+	t.stopping.Store(true)
+	err := drain(ctx)
+	stopRegistry()
+	return errors.Join(err, group.Wait())
+}
+
+// follow ties the term to a leadership.
+func (t *term) follow(r *quorum.Leadership) {
+	t.members.leadership.Store(r)
+	context.AfterFunc(r, func() { close(t.deposed) })
+}
+
+// serve answers a request.
+func (t *term) serve(w http.ResponseWriter, r *http.Request) {
+	t.requests.RLock()
+	defer t.requests.RUnlock()
+	if t.members.decorate(w, r) {
+		t.handler.ServeHTTP(w, r)
+	}
+}
+
+// endStreams ends commands and subscriptions.
+func (t *term) endStreams(ctx context.Context) error {
+	t.execs.close()
+	return t.transport.Shutdown(ctx)
+}
+
+// awaitRequests waits until the running requests or ctx have ended.
+func (t *term) awaitRequests(ctx context.Context) {
+	for ; !t.requests.TryLock(); time.Sleep(5 * time.Millisecond) {
+		if ctx.Err() != nil {
+			return
+		}
+	}
+	t.requests.Unlock()
+}
+
+// close releases the term after run. It can be called repeatedly.
+func (t *term) close() (err error) {
+	t.released.Do(func() { err = t.discovery.close() })
+	return err
+}
+
+// welcome makes sure that an ADMIN key exists. Of several servers, the first one has done that.
+func (t *term) welcome(ctx context.Context) error {
+	switch {
+	case t.options.Keyless:
+		t.log.Warn("access keys are disabled: every program on this machine has full control")
+		return nil
+	case t.group.Load() != nil:
+		return nil
+	}
+	return t.ensureAdminKey(ctx)
+}
+
+// expel ends the streams and commands of callers whose access keys became invalid.
+func (t *term) expel() {
+	t.transport.Expel()
+	t.execs.expel(t.registry.Admitted)
+}
+
+// heard returns the probe, which always succeeds during the shutdown: a port that was closed on purpose is no reason to
+// postpone the expiry of nodes.
+func (t *term) heard(p *probe) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if err := p.ask(ctx); err != nil && !t.stopping.Load() {
+			return err
+		}
+		return nil
+	}
+}
+
+// ready returns the reason why the server refuses mutations, or nil.
+func (t *term) ready() error {
+	if t.stopping.Load() {
+		return errors.New("the server is stopping")
+	}
+	if err := t.registry.Ready(); err != nil {
+		return err
+	}
+	return writable(t.options.DataDir)
+}

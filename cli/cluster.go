@@ -48,7 +48,8 @@ func (a *app) clusterHealth(ctx context.Context) error {
 	if err != nil {
 		last = nil // older servers don't report backups
 	}
-	known := &clusterHealth{h, last}
+	servers, _ := c.Servers(ctx) // older servers list none
+	known := &clusterHealth{h, last, servers}
 	if err := a.write(known, func(w io.Writer) { a.printHealth(w, known) }); err != nil {
 		return err
 	}
@@ -61,7 +62,22 @@ func (a *app) clusterHealth(ctx context.Context) error {
 // clusterHealth is the output of muster cluster health.
 type clusterHealth struct {
 	*client.ClusterHealth
-	LastBackup *muster.Backup `json:"lastBackup"`
+	LastBackup *muster.Backup   `json:"lastBackup"`
+	Servers    []*muster.Server `json:"servers,omitempty"`
+}
+
+// serversText names the servers with their states, or returns "" for a single one.
+func serversText(all []*muster.Server) string {
+	var parts []string
+	for _, s := range all {
+		if parts = append(parts, s.Name+" "+string(s.Status)); s.Role == muster.ServerLeader {
+			parts[len(parts)-1] += " (leader)"
+		}
+	}
+	if len(parts) < 2 {
+		return ""
+	}
+	return strings.Join(parts, ", ")
 }
 
 // backupText returns the age of the last backup.
@@ -77,6 +93,9 @@ func (a *app) printHealth(w io.Writer, h *clusterHealth) {
 	shown := []string{"status", string(h.Status)}
 	for _, r := range h.DegradedBecause {
 		shown = append(shown, "because", degradedText(r))
+	}
+	if text := serversText(h.Servers); text != "" {
+		shown = append(shown, "servers", text)
 	}
 	shown = append(
 		shown,

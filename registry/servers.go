@@ -46,6 +46,16 @@ func (r *Registry) RemoveServer(ctx context.Context, name string) (revision int6
 	return revision, err
 }
 
+// StartsWithin returns how many terms have begun in the last time, with this one.
+func (r *Registry) StartsWithin(span time.Duration) (n int) {
+	for _, start := range r.View().Meta().Lineage.Starts {
+		if time.Since(time.UnixMicro(start.At)) < span {
+			n++
+		}
+	}
+	return n
+}
+
 // Leading returns UNAVAILABLE while another server may have taken over, so that the state here may be old.
 func (r *Registry) Leading() error {
 	if r.Servers != nil && !r.Servers.Leads() {

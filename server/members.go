@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -18,6 +19,9 @@ import (
 
 // membersEvery is the interval at which a term looks at the other servers.
 const membersEvery = 250 * time.Millisecond
+
+// The leadership wanders if it changes so many times within wanderingWithin.
+const wandering, wanderingWithin = 4, 5 * time.Minute
 
 // members implements registry.Servers for a term.
 type members struct {
@@ -115,7 +119,13 @@ func (m *members) refresh() {
 
 func (m *members) look(before *membersSeen) *membersSeen {
 	g := m.t.group.Load()
-	now := &membersSeen{hosts: hosts{}, risks: strings.Join(m.leadership.Load().Risks(), "; and "), since: before.since}
+	risks := m.leadership.Load().Risks()
+	if m.t != m.t.first && m.t.registry.StartsWithin(wanderingWithin) > wandering {
+		risks = append(risks, fmt.Sprintf("the leader has changed at least %d times within %.0f minutes, and only a "+
+			"leader that stays notices silent nodes: if disks or network are slow, raise --election-timeout",
+			wandering, wanderingWithin.Minutes()))
+	}
+	now := &membersSeen{hosts: hosts{}, risks: strings.Join(risks, "; and "), since: before.since}
 	if before.risks == "" {
 		now.since = time.Now()
 	}

@@ -488,3 +488,15 @@ func TestSeveral_RecoveryCountsOnlyWhatCanBeApplied(t *testing.T) {
 	c.has("web", 100)
 	c.equalRows("s1", "s2")
 }
+
+func TestSeveral_SayThatTheLeadershipWanders(t *testing.T) {
+	t.Parallel()
+	c := newSeveral(t, nil, "s2", "s3")
+	for range 4 {
+		c.risks("")
+		leader := c.settle()
+		c.stop(leader)
+		c.restart(leader)
+	}
+	c.risks("the leader has changed at least 4 times")
+}

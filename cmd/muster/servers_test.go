@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -153,7 +154,7 @@ func (c *trio) register(what string, writers int, n int64, stop *atomic.Bool) {
 // TestServers_JoinUnderLoad lets servers join a long log under writers that must see no error, and replaces one.
 func TestServers_JoinUnderLoad(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t)
+	c := newTrio(t, "--election-timeout", fmt.Sprint(sized(4, 1), "s")) // a busy machine must not cause an election
 	c.api = c.client(0, client.Options{Timeout: time.Minute, Tries: 1})
 	var stop atomic.Bool
 	c.register("one", 1, int64(sized(20, 2000)), &stop)
@@ -166,6 +167,10 @@ func TestServers_JoinUnderLoad(t *testing.T) {
 		c.join(k)
 		c.settle(k + 1)
 		t.Logf("%s is current after %.1f s", serverName(k), time.Since(began).Seconds())
+	}
+	health, _ := c.net.command(clientHost, c.asOperator("cluster", "health")...).Output() // it may still be DEGRADED
+	if !strings.Contains(string(health), "s1 CURRENT (leader), s2 ") {
+		t.Errorf("the health is:\n%s", health)
 	}
 	c.run("server", "remove", "s3")
 	if err := c.servers[2].Wait(); err == nil {

@@ -80,9 +80,8 @@ type Group struct {
 	changing   sync.Mutex // held while the members are changed
 	copying    sync.Mutex // held while files are copied to this server
 
-	mu        sync.Mutex
-	reports   map[ID]*report
-	elections []time.Time // the last times at which another leader began
+	mu      sync.Mutex
+	reports map[ID]*report
 }
 
 // Found makes a single server the first member, and waits until it leads.

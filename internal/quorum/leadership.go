@@ -79,9 +79,8 @@ func (g *Group) observe(leading <-chan bool) {
 		_, isLeader := o.Data.(raft.LeaderObservation)
 		return isLeader
 	}))
-	var last ID
 	for {
-		last = g.noteLeader(last)
+		g.noteLeader()
 		g.changed.raise()
 		select {
 		case <-g.life.Done():
@@ -95,17 +94,17 @@ func (g *Group) observe(leading <-chan bool) {
 	}
 }
 
-// noteLeader updates the contact. It returns the last leader that there was.
-func (g *Group) noteLeader(last ID) ID {
+// noteLeader updates the contact.
+func (g *Group) noteLeader() {
 	at, id := g.raft.LeaderWithID()
 	now, before := Peer{ID: ID(id), Address: string(at)}, g.contact.Load()
 	if now == before.leader {
-		return last
+		return
 	}
 	g.contact.Store(newContact(g.life, now))
 	before.end()
 	if now.ID == "" {
-		return last
+		return
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -113,10 +112,6 @@ func (g *Group) noteLeader(last ID) ID {
 		r.failures = 0 // they may be from before it returned
 	}
 	g.Logger.Info("the servers have a leader", "leader", now.ID.Name())
-	if last != "" && !now.ID.VoteOnly() {
-		g.elections = append(g.elections[max(0, len(g.elections)-wandering+1):], time.Now())
-	}
-	return now.ID
 }
 
 // Lead waits until this server is elected and its database has all committed entries. A member that cannot run the

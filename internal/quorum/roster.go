@@ -13,12 +13,8 @@ import (
 	"github.com/muster-cloud/muster"
 )
 
-const (
-	// MaxSkew is the largest difference between the clocks of servers that is not reported.
-	MaxSkew = 5 * time.Second
-	// The leadership wanders if so many elections fall into wanderingWithin.
-	wandering, wanderingWithin = 4, 5 * time.Minute
-)
+// MaxSkew is the largest difference between the clocks of servers that is not reported.
+const MaxSkew = 5 * time.Second
 
 // Servers returns the members, sorted by name.
 func (r *Leadership) Servers() []*muster.Server {
@@ -145,13 +141,6 @@ func (r *Leadership) Risks() (risks []string) {
 		risks = append(risks, "no server takes over yet: three have to be current first")
 	case len(all) > 2 && (working-1 <= voters/2 || successors == 0):
 		risks = append(risks, "the loss of one more server can stop all writes")
-	}
-	r.g.mu.Lock()
-	defer r.g.mu.Unlock()
-	if e := r.g.elections; len(e) >= wandering && time.Since(e[0]) < wanderingWithin {
-		risks = append(risks, fmt.Sprintf("the leader has changed %d times within %.0f minutes, and silent nodes are "+
-			"noticed only by a leader that stays: if disks or network are slow, raise --election-timeout",
-			wandering, wanderingWithin.Minutes()))
 	}
 	return risks
 }

@@ -26,8 +26,10 @@ func (s *Store) Commit(ctx context.Context, b *muster.Batch) error {
 	if err != nil {
 		return err
 	}
-	s.writing.Lock()
-	defer s.writing.Unlock()
+	if err := s.lockWrites(ctx); err != nil {
+		return s.refused("the change was not saved", err)
+	}
+	defer s.unlockWrites()
 	if s.log != nil {
 		err = s.propose(ctx, func(tx *gorm.DB) error { return s.write(tx, b, changes) })
 		if err == nil || errors.Is(err, muster.ErrOutcomeUnknown) {

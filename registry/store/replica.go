@@ -23,8 +23,8 @@ type Log interface {
 
 // Replicate sends all later writes through a log, which passes them to Apply on each server.
 func (s *Store) Replicate(log Log) {
-	s.writing.Lock()
-	defer s.writing.Unlock()
+	s.writing <- struct{}{}
+	defer s.unlockWrites()
 	s.log = log
 }
 

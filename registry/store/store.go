@@ -35,8 +35,8 @@ type Store struct {
 
 	format  int64 // the newest migration
 	applied atomic.Uint64
-	writing sync.Mutex // held for each write, except Apply and Install
-	log     Log        // nil: this server is the only one
+	writing chan struct{} // held for each write, except Apply and Install
+	log     Log           // nil: this server is the only one
 
 	closing  sync.Once
 	closed   atomic.Bool
@@ -58,7 +58,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{o: o, lock: lock}
+	s := &Store{o: o, lock: lock, writing: make(chan struct{}, 1)}
 	if err := s.open(ctx); err != nil {
 		return nil, errors.Join(err, s.release())
 	}

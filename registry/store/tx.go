@@ -10,6 +10,19 @@ import (
 // countWrite is part of every transaction, once: see checkContinuity.
 const countWrite = "UPDATE counter SET writes = writes + 1"
 
+// lockWrites waits for the turn to write. It uses a channel, because the clock of testing/synctest stands still while a
+// goroutine waits for a mutex.
+func (s *Store) lockWrites(ctx context.Context) error {
+	select {
+	case s.writing <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s *Store) unlockWrites() { <-s.writing }
+
 // tx runs do in one transaction of the writer and increments counter.writes.
 func (s *Store) tx(ctx context.Context, do func(*gorm.DB) error) error {
 	counted := func(tx *gorm.DB) error {
@@ -18,8 +31,10 @@ func (s *Store) tx(ctx context.Context, do func(*gorm.DB) error) error {
 		}
 		return tx.Exec(countWrite).Error
 	}
-	s.writing.Lock()
-	defer s.writing.Unlock()
+	if err := s.lockWrites(ctx); err != nil {
+		return err
+	}
+	defer s.unlockWrites()
 	if s.log != nil {
 		return s.propose(ctx, counted)
 	}

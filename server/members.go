@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -136,6 +137,7 @@ func (m *members) look(before *membersSeen) *membersSeen {
 	}
 	slices.Sort(now.addresses)
 	now.header = strings.Join(now.addresses, ",")
+	maps.Copy(now.hosts, before.hosts) // the console of a lost server can remove it, and continue
 	for _, address := range now.addresses {
 		now.hosts[address] = true
 	}

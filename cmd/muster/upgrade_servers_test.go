@@ -24,8 +24,13 @@ func (u *upgrade) addServers() {
 		t.Fatal(err)
 	}
 	for _, l := range u.light[:2] {
-		u.net.start(l.k, u.log, "server", "--data-dir", filepath.Join(u.dir, fmt.Sprint("server", l.k)), "--listen", "0.0.0.0:9000",
+		process := u.net.command(l.k, "server", "--data-dir", filepath.Join(u.dir, fmt.Sprint("server", l.k)), "--listen", "0.0.0.0:9000",
 			"--server-name", fmt.Sprint("joined", l.k), "--heartbeat-interval", "1s", "--join-server", token.Text+"@"+addressOf(hostServer))
+		process.Stderr = u.log
+		if err := process.Start(); err != nil {
+			t.Fatal(err)
+		}
+		u.joined = append(u.joined, process)
 	}
 	current := func() bool {
 		all, _ := u.api.Servers(ctx)

@@ -22,6 +22,7 @@ var upgradeFrom = flag.String("upgrade.from", "", "the `program` of the earlier 
 type upgrade struct {
 	*hosts
 	server *exec.Cmd
+	joined []*exec.Cmd  // further servers
 	phase  atomic.Value // what is being upgraded, for messages
 	kept   []*kept
 	made   map[string]string // what each request made, by its requestId
@@ -64,7 +65,12 @@ func newUpgrade(t *testing.T) *upgrade {
 	u.phase.Store("before the upgrade")
 	sweepInstances()
 	u.serve(*upgradeFrom)
-	t.Cleanup(u.endServer)
+	t.Cleanup(func() {
+		u.endServer()
+		for _, process := range u.joined {
+			_, _ = process.Process.Kill(), process.Wait()
+		}
+	})
 	key := firstKey(t, filepath.Join(u.dir, "server"))
 	api, err := client.New(client.Options{URL: "http://127.0.0.1:9000", Key: key, Transport: u.net.transport(hostServer)})
 	if err != nil {

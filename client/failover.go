@@ -27,7 +27,7 @@ const (
 
 var errMoved = errors.New("it does not answer, and the client has moved to another server")
 
-// servers are those of the cluster that a client can move to.
+// servers tracks the addresses that a client can fail over to.
 type servers struct {
 	mu      sync.Mutex
 	known   []string

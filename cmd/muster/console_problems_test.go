@@ -193,7 +193,7 @@ func (c *troubled) countGreen(b *tab) {
 	seen, green, unhealthy := 0, 0, 0
 	for _, route := range []string{"apps", "machines", "instances", "instances?tab=services"} {
 		b.visit(route)
-		// Green is what the browser paints, whatever the class is called.
+		// The test checks the computed colour, not the name of the class.
 		const colours = `Object.fromEntries([...document.querySelectorAll("tr[data-id]")].map(row => {
 			const [r, g, b] = getComputedStyle(row.querySelector(".state")).color.match(/\d+/g).map(Number);
 			return [row.dataset.id, g > r + 30 && g > b + 30];

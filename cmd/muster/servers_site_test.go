@@ -34,7 +34,7 @@ func sized(short, whole int) int {
 // clientHost has the clients, the agents and NATS. The servers are on the hosts before it.
 const clientHost = 3
 
-// trio is three hosts for servers, each with a disk of its own.
+// trio is three server hosts with separate disks.
 type trio struct {
 	t       *testing.T
 	net     *network

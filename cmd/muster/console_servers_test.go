@@ -60,6 +60,18 @@ func TestConsole_Servers(t *testing.T) {
 	b.confirm("Remove server s1", "empty data directory", "Remove")
 	b.await(`document.querySelectorAll("tbody tr").length === 2`)
 	b.shows("tr", "Current Copy")
+
+	// A server is BEHIND only for moments, and no update says when that ends. Altered answers prolong such a moment.
+	b.visit("")
+	evaluate[bool](b, `window.realFetch = fetch, window.fetch = async (...request) => {
+		const answer = await realFetch(...request);
+		return new Response((await answer.text()).replaceAll('"CURRENT"', '"BEHIND"'), answer);
+	}, true`)
+	b.visit("machines?tab=servers")
+	b.shows("tr", "Behind Copy")
+	evaluate[bool](b, `window.fetch = realFetch, true`)
+	b.shows("tr", "Current Copy")
+
 	// A command that has known only the first server finds the others too.
 	if list := run("server", "list"); strings.Contains(list, "s1") {
 		t.Errorf("s1 is still listed:\n%s", list)

@@ -17,9 +17,15 @@ const pause = (milliseconds: number): Promise<void> => new Promise((resolve) => 
 
 export type Concerns = (update: Update) => boolean;
 
-// useLoaded calls load when key changes, after each new connection, and after each update that concerns it. It keeps
-// the last result while the key stays the same.
-function useLoaded<T>(key: string, load: () => Promise<T>, concerns?: Concerns, extent = 0): Loaded<T> {
+interface Reload {
+  concerns?: Concerns; // after each update that it matches
+  every?: number; // at this interval, in milliseconds
+  extent?: number; // when this number changes
+}
+
+// useLoaded calls load when key changes, after each new connection, and as Reload says. It keeps the last result while
+// the key stays the same.
+function useLoaded<T>(key: string, load: () => Promise<T>, { concerns, every, extent }: Reload): Loaded<T> {
   const { present, at } = useConsole();
   const [state, setState] = useState<Loaded<T> & { key?: string }>({});
   const latest = useRef({ load, concerns });
@@ -45,18 +51,20 @@ function useLoaded<T>(key: string, load: () => Promise<T>, concerns?: Concerns, 
     const stop = present.watch((update) => {
       if (update.reset || (!at && latest.current.concerns?.(update))) void refresh();
     });
+    const timer = every && setInterval(() => void refresh(), every);
     return () => {
       run.ended = true;
+      clearInterval(timer);
       stop();
     };
-  }, [key, present, at, extent]);
+  }, [key, present, at, every, extent]);
   return state.key === key ? state : {};
 }
 
-// useQuery runs a query for the time that the pages show.
-export function useQuery<R, V>(op: Operation<R, V>, variables: V, concerns?: Concerns): Loaded<R> {
+// useQuery runs a query for the time that the pages show. With `every`, it also polls at that interval.
+export function useQuery<R, V>(op: Operation<R, V>, variables: V, concerns?: Concerns, every?: number): Loaded<R> {
   const { client, at } = useConsole();
-  return useLoaded(op.text + JSON.stringify(variables), () => client.run(op, variables, at), concerns);
+  return useLoaded(op.text + JSON.stringify(variables), () => client.run(op, variables, at), { concerns, every });
 }
 
 interface Connection<Edge> {
@@ -89,7 +97,7 @@ export function usePages<R, V extends { after?: string | null }, Edge>(
     }
     return { edges, more: true };
   };
-  const { data, error } = useLoaded(key, load, options.concerns, pages);
+  const { data, error } = useLoaded(key, load, { concerns: options.concerns, extent: pages });
   const more = (): void => setExtra({ key, pages: pages - (options.pages ?? 1) + 1 });
   return { data: data?.edges, error, more: data?.more ? more : undefined };
 }

@@ -43,12 +43,14 @@ const remove: Column<Server> = {
   ),
 };
 
-// The state of servers is no change, but it changes the problems of the cluster.
+// The state of servers is not in the change log. A lost server changes the cluster's problems, so it shows at once. A
+// server that catches up or loses its vote may change nothing else, so the list is also polled.
 const concerns: Concerns = (update) => Boolean(update.why) || update.accessChanged;
+const pollEvery = 2000;
 
 // Servers lists the servers of the cluster as they are now.
 export function Servers(): ReactNode {
-  const loaded = useQuery(api.ServerList, {}, concerns);
+  const loaded = useQuery(api.ServerList, {}, concerns, pollEvery);
   const all = loaded.data?.servers;
   if (!all) return <Trouble of={loaded} />;
   return (

@@ -46,7 +46,11 @@ func printBackups(w io.Writer, all []backup.Stored) {
 	t := &table{whole: []int{0}}
 	t.add("NAME", "AGE", "SIZE")
 	for _, b := range all {
-		t.add(b.Name, ago(now, b.At), size(b.Size))
+		age := ago(now, b.At)
+		if b.At.After(now) {
+			age = "in " + ago(b.At, now)
+		}
+		t.add(b.Name, age, size(b.Size))
 	}
 	t.print(w)
 }

@@ -87,7 +87,7 @@ func (b *backups) turn(err error) {
 	b.failure = err.Error()
 }
 
-// run writes a backup whenever the newest one in the target is older than the interval, until ctx ends.
+// run writes a backup whenever the newest one of this epoch is older than the interval, until ctx ends.
 func (b *backups) run(ctx context.Context) error {
 	if b.target == nil {
 		return nil
@@ -116,40 +116,45 @@ func (b *backups) run(ctx context.Context) error {
 
 // step writes a backup if one is due, and returns the time until the next one.
 func (b *backups) step(ctx context.Context) (wait time.Duration, err error) {
-	cluster, every := b.s.registry.ServerInfo().ClusterUID, b.s.options.Backup.Every
-	all, err := backup.List(ctx, b.target, cluster)
+	info, every := b.s.registry.ServerInfo(), b.s.options.Backup.Every
+	series := backup.Series{Target: b.target, Cluster: info.ClusterUID, Epoch: info.Epoch}
+	newest, err := series.Newest(ctx, time.Now())
 	if err != nil {
 		return 0, err
 	}
-	if len(all) > 0 {
-		if age := time.Since(all[0].At); age >= 0 && age < every { // ignore backups with a time in the future
-			return every - age, nil
-		}
+	if age := time.Since(newest); age < every {
+		return every - age, nil
 	}
-	// Pruning can free space on a full disk. An error here must not prevent the backup; it is reported below.
-	_ = b.prune(ctx, cluster)
-	if err := b.make(ctx, cluster); err != nil {
+	if err := series.CleanUp(ctx); err != nil {
+		b.s.log.Warn("the remains of interrupted backups were not removed", "target", b.target.String(), "err", err)
+	}
+	b.prune(ctx, series) // this can free space on a full disk
+	if err := b.make(ctx, series); err != nil {
 		return 0, err
 	}
-	return every, b.prune(ctx, cluster)
+	b.prune(ctx, series)
+	return every, nil
 }
 
-func (b *backups) prune(ctx context.Context, cluster string) error {
-	removed, err := backup.Prune(ctx, b.target, cluster, b.s.options.Backup.Keep)
+// prune removes old backups. It only logs an error, because a target may forbid removals and still accept backups.
+func (b *backups) prune(ctx context.Context, series backup.Series) {
+	removed, err := series.Prune(ctx, time.Now(), b.s.options.Backup.Keep)
 	if len(removed) > 0 {
 		b.s.log.Info("old backups were removed", "target", b.target.String(), "names", removed)
 	}
-	return err
+	if err != nil && ctx.Err() == nil {
+		b.s.log.Warn("old backups were not removed", "target", b.target.String(), "err", err)
+	}
 }
 
-func (b *backups) make(ctx context.Context, cluster string) error {
+func (b *backups) make(ctx context.Context, series backup.Series) error {
 	began := time.Now()
 	copied, err := b.s.snapshot(ctx, b.s.options.Backup.Images)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = copied.close() }()
-	m, name := copied.manifest, backup.NameAt(cluster, copied.manifest.CreatedAt)
+	m, name := copied.manifest, backup.NameAt(series.Cluster, series.Epoch, copied.manifest.CreatedAt)
 	var size int64
 	err = b.target.Write(ctx, name, m.Size, func(w io.Writer) error {
 		out := &counted{to: w}

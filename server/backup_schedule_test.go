@@ -66,7 +66,7 @@ func TestBackup_PrunesWhenNoneCanBeWritten(t *testing.T) {
 	full := t.TempDir()
 	var names []string
 	for i := range 4 {
-		names = append(names, backup.NameAt(info.ClusterUID, time.Now().Add(time.Duration(i-9)*time.Hour)))
+		names = append(names, backup.NameAt(info.ClusterUID, info.Epoch, time.Now().Add(time.Duration(i-9)*time.Hour)))
 		write(t, filepath.Join(full, names[i]), "old", 0o600)
 	}
 	moved := data + ".moved" // so that the database cannot be copied, and every backup fails
@@ -93,4 +93,47 @@ func TestBackup_PrunesWhenNoneCanBeWritten(t *testing.T) {
 		return strings.Join(left, " ")
 	}
 	eventually(t, "the oldest two are removed", func() bool { return left() == strings.Join(names[2:], " ") })
+}
+
+// A trial restore runs with the settings of the original, and so writes to the same target.
+func TestBackup_RestoredCopyLeavesTheOriginalsBackups(t *testing.T) {
+	place := t.TempDir()
+	schedule := server.BackupOptions{To: place, Every: time.Hour, Keep: 1}
+	written := func(s *server.Server, after string) (path string) {
+		c := connect(t, s)
+		eventually(t, "a backup is written", func() bool {
+			last, err := c.LastBackup(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			if last != nil {
+				path = last.Target
+			}
+			return path != "" && path != after
+		})
+		return path
+	}
+	original := open(t, server.Options{Backup: schedule})
+	defer run(t, original)()
+	first := written(original, "")
+	from, err := os.Open(first)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer from.Close()
+	dir := t.TempDir()
+	if _, err := server.RestoreBackup(t.Context(), from, dir); err != nil {
+		t.Fatal(err)
+	}
+	schedule.Every = 100 * time.Millisecond
+	trial := open(t, server.Options{DataDir: dir, Backup: schedule})
+	defer run(t, trial)()
+	second := written(trial, first)
+	eventually(t, "the copy prunes its own backup", func() bool {
+		_, err := os.Stat(second)
+		return os.IsNotExist(err)
+	})
+	if _, err := os.Stat(first); err != nil {
+		t.Errorf("the backup of the original: %v", err)
+	}
 }

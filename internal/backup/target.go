@@ -16,7 +16,7 @@ import (
 type Target interface {
 	// String returns the path or URL of the target, without secrets.
 	String() string
-	// Names lists all complete files whose names begin with prefix, in any order, without Stored.At.
+	// Names lists all complete files whose names begin with prefix, in any order, with only Name and Size.
 	Names(ctx context.Context, prefix string) ([]Stored, error)
 	// Write stores the output of the callback under name. The name appears only after everything has been stored. size
 	// is the estimated maximum of the output in bytes.
@@ -34,6 +34,8 @@ type Stored struct {
 	Name string    `json:"name"`
 	At   time.Time `json:"at"`
 	Size int64     `json:"size"` // in bytes
+	// Epoch is that of the database when the backup was written. It is empty if the name has none.
+	Epoch string `json:"epoch,omitempty"`
 }
 
 // OpenTarget opens a directory, or a bucket given as s3://BUCKET/PREFIX?endpoint=URL&region=NAME. It returns INVALID
@@ -60,13 +62,13 @@ const (
 // clusterPrefix returns the beginning of the names of a cluster's scheduled backups.
 func clusterPrefix(cluster string) string { return "muster-" + cluster + "-" }
 
-// NameAt returns the name of a cluster's scheduled backup, such as muster-CLUSTER-20060102T150405Z.backup. The time is
-// in UTC.
-func NameAt(cluster string, at time.Time) string {
-	return clusterPrefix(cluster) + at.UTC().Format(nameTime) + nameSuffix
+// NameAt returns the name of a scheduled backup, such as muster-CLUSTER-20060102T150405Z-EPOCH.backup. The time is in
+// UTC.
+func NameAt(cluster, epoch string, at time.Time) string {
+	return clusterPrefix(cluster) + at.UTC().Format(nameTime) + "-" + epoch + nameSuffix
 }
 
-var scheduledName = regexp.MustCompile(`^muster-([0-9a-f]+)-(\d{8}T\d{6}Z)\.backup$`)
+var scheduledName = regexp.MustCompile(`^muster-([0-9a-f]+)-(\d{8}T\d{6}Z)(?:-([0-9a-f]+))?\.backup$`)
 
 // List returns the scheduled backups of a cluster, newest first. An empty cluster selects the backups of all clusters.
 func List(ctx context.Context, t Target, cluster string) ([]Stored, error) {
@@ -84,29 +86,11 @@ func List(ctx context.Context, t Target, cluster string) ([]Stored, error) {
 		if m == nil || cluster != "" && m[1] != cluster {
 			continue
 		}
+		s.Epoch = m[3]
 		if s.At, err = time.Parse(nameTime, m[2]); err == nil {
 			ours = append(ours, s)
 		}
 	}
 	slices.SortFunc(ours, func(a, b Stored) int { return cmp.Or(b.At.Compare(a.At), strings.Compare(a.Name, b.Name)) })
 	return ours, nil
-}
-
-// Prune removes all but the newest keep scheduled backups of a cluster, and the remains of interrupted writes. It
-// returns the names of the removed backups, also if it fails half-way.
-func Prune(ctx context.Context, t Target, cluster string, keep int) (removed []string, err error) {
-	if err := t.CleanUp(ctx, clusterPrefix(cluster)); err != nil {
-		return nil, err
-	}
-	all, err := List(ctx, t, cluster)
-	if err != nil {
-		return nil, err
-	}
-	for _, old := range all[min(keep, len(all)):] {
-		if err := t.Remove(ctx, old.Name); err != nil {
-			return removed, err
-		}
-		removed = append(removed, old.Name)
-	}
-	return removed, nil
 }

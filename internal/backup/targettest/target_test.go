@@ -104,21 +104,25 @@ func TestTarget_KeepsWhatIsWholeAndOurs(t *testing.T) {
 			began := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 			var ours []string
 			for i := range 4 {
-				ours = append(ours, backup.NameAt("aa", began.Add(time.Duration(i)*time.Hour)))
+				ours = append(ours, backup.NameAt("aa", "e1", began.Add(time.Duration(i)*time.Hour)))
 				put(t, target, ours[i], strings.Repeat("x", 100+i))
 			}
-			others := backup.NameAt("aabb", began)
+			others := backup.NameAt("aabb", "e1", began)
 			put(t, target, others, "another cluster's")
 			put(t, target, "muster-aa-notes.txt", "somebody's")
 			cut := errors.New("the disk fails")
-			err = target.Write(t.Context(), backup.NameAt("aa", began.Add(time.Hour*24)), 20<<20, func(w io.Writer) error {
+			err = target.Write(t.Context(), backup.NameAt("aa", "e1", began.Add(time.Hour*24)), 20<<20, func(w io.Writer) error {
 				_, err := io.WriteString(w, strings.Repeat("y", 17<<20)) // more than a part
 				return errors.Join(err, cut)
 			})
 			if !errors.Is(err, cut) {
 				t.Errorf("a write that failed: %v", err)
 			}
-			removed, err := backup.Prune(t.Context(), target, "aa", 2)
+			series := backup.Series{Target: target, Cluster: "aa", Epoch: "e1"}
+			if err := series.CleanUp(t.Context()); err != nil {
+				t.Error(err)
+			}
+			removed, err := series.Prune(t.Context(), began.Add(48*time.Hour), 2)
 			if err != nil || len(removed) != 2 {
 				t.Errorf("removed %v, %v", removed, err)
 			}

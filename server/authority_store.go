@@ -109,21 +109,23 @@ func (a *authority) find(ctx context.Context, cluster string) (*auth.CA, error) 
 	return newerAuthority(stored, inFile), nil
 }
 
-// takeOver copies ca.pem into the database of a server without TLS, so that backups contain it.
-func (a *authority) takeOver(ctx context.Context, cluster string) error {
-	if _, err := os.Stat(a.path()); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+// reserve stores an authority in the database of a server without TLS: the one in ca.pem, or a new one. Every backup
+// then has the authority that nodes will trust once the server uses TLS.
+func (a *authority) reserve(ctx context.Context, cluster string) error {
 	ca, err := a.find(ctx, cluster)
 	if err != nil {
-		a.log.Warn("the certificate authority was not taken over into the database; backups lack it", "err", err)
+		a.log.Warn("the certificate authority cannot be read; backups may lack it", "err", err)
 		return nil
 	}
-	text, err := ca.Encode()
-	if err != nil {
-		return err
+	if ca == nil {
+		if ca, err = auth.NewCA(cluster, a.now()); err != nil {
+			return err
+		}
 	}
-	return a.store.SaveAuthority(ctx, text)
+	if err := os.MkdirAll(a.dir, 0o755); err != nil {
+		return fmt.Errorf("make the directory of the certificate authority: %w", err)
+	}
+	return a.save(ctx, ca)
 }
 
 func (a *authority) path() string { return filepath.Join(a.dir, authorityFile) }

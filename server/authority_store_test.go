@@ -1,7 +1,9 @@
 package server_test
 
 import (
+	"bytes"
 	"crypto/x509"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -126,4 +128,21 @@ func TestAuthority_SurvivesWhatHappensToItsFiles(t *testing.T) {
 	if _, err := third.Roots()[0].Verify(x509.VerifyOptions{Roots: pool, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}); err == nil {
 		t.Error("the replaced authority is still trusted")
 	}
+}
+
+// Nodes trust the authority that the server uses once it listens for other machines. A backup from before has it too.
+func TestAuthority_IsInABackupFromBeforeTLS(t *testing.T) {
+	o := server.Options{DataDir: t.TempDir()}
+	s := open(t, o)
+	stop := run(t, s)
+	data := backedUp(t, connect(t, s), false)
+	if err := errors.Join(stop(), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	trusted := authorityIn(t, o)
+	o.DataDir = t.TempDir()
+	if _, err := server.RestoreBackup(t.Context(), bytes.NewReader(data), o.DataDir); err != nil {
+		t.Fatal(err)
+	}
+	sameRoots(t, "restored", authorityIn(t, o), trusted)
 }

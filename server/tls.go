@@ -105,8 +105,9 @@ func addressesHere() []string {
 // openTLS loads the certificate authority and the operator's certificate, if the server uses TLS.
 func (s *Server) openTLS(ctx context.Context, cluster string) error {
 	if s.authority == nil {
-		unused := &authority{store: s.store, dir: filepath.Join(s.options.DataDir, authorityDir), log: s.log}
-		return unused.takeOver(ctx, cluster)
+		dir := filepath.Join(s.options.DataDir, authorityDir)
+		unused := &authority{store: s.store, dir: dir, log: s.log, now: s.options.Now}
+		return unused.reserve(ctx, cluster)
 	}
 	if err := s.openGivenCertificate(); err != nil {
 		return err

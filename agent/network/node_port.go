@@ -308,7 +308,7 @@ func (p *Publisher) loadLocked() error {
 	if p.loaded {
 		return nil
 	}
-	there, err := p.network.led()
+	there, err := p.network.knownPorts()
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ func (e *repairError) Unwrap() error { return e.err }
 func (n *Network) Repair() (repaired []string, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.adoptRules()
 	links, err := netlink.LinkList()
 	if err != nil {
 		return nil, fmt.Errorf("list interfaces: %w", err)

@@ -72,6 +72,16 @@ func TestNetwork_IsRepaired(t *testing.T) {
 			}
 		})
 	}
+	next, want := network.New(key), run(t, "nft", "list", "table", "ip", "muster-"+bridge)
+	if repaired := repair(next); len(repaired) != 0 {
+		t.Errorf("the next agent repairs what is right: %q", repaired)
+	}
+	run(t, "nft", "flush ruleset")
+	repair(next)
+	answers("after a repair by an agent that has not heard of its server")
+	if got := run(t, "nft", "list", "table", "ip", "muster-"+bridge); got != want {
+		t.Errorf("it masquerades with\n%s\nwant\n%s", got, want)
+	}
 	run(t, "ip", "link", "del", bridge)
 	repair(network.New(key)) // as the next agent, which has not heard of its server yet
 	if out := run(t, "ip", "-br", "addr", "show", bridge); !strings.Contains(out, "10.99.7.1/24") {

@@ -43,7 +43,8 @@ func (r *Registry) evidence(uid muster.NodeUID, in *muster.ReportInstancesInput)
 }
 
 // settleRestore completes a new epoch before the server answers in it. It cancels orders to delete volumes, because a
-// newer volume may have the same name, and sets the condition RESTORED.
+// newer volume may have the same name, and drains, because an operator may have cancelled them since. It sets the
+// condition RESTORED.
 func (r *Registry) settleRestore(ctx context.Context) error {
 	v := r.View()
 	m := v.Meta()
@@ -54,9 +55,14 @@ func (r *Registry) settleRestore(ctx context.Context) error {
 	return r.commits.CommitNow(ctx, itself, func(v View, w *Writes) error {
 		for n := range v.Nodes() {
 			if len(n.RemovingVolumes) > 0 {
-				after := n.Clone()
-				after.RemovingVolumes = nil
-				w.AssignNode(after, "the database was restored: removals of volumes were cancelled; request them again")
+				n = n.Clone()
+				n.RemovingVolumes = nil
+				w.AssignNode(n, "the database was restored: removals of volumes were cancelled; request them again")
+			}
+			if n.Live() && n.Drain != nil && n.Drain.Done == nil {
+				n = n.Clone()
+				n.Drain = nil
+				w.Node(n, "the database was restored: its drain was cancelled; drain it again, or uncordon it")
 			}
 		}
 		w.Condition(&muster.Condition{

@@ -1,9 +1,11 @@
 package registry_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/store"
 )
 
 // runServices makes the agent run the assigned services, and reports them.
@@ -88,5 +90,60 @@ func TestRestore_ServicesOfInstancesThatChange(t *testing.T) {
 	}
 	if s := a.assigned(t, w, "again"); s.ID == lost.ID {
 		t.Errorf("the new service has the id %s, which a service of the lost history still has on the node", s.ID)
+	}
+}
+
+// After the backup, an operator starts one service, removes another and deploys a third. The restore undoes none of
+// that, and a new service does not get the node port of the third.
+func TestRestore_LeavesServicesAsTheyRun(t *testing.T) {
+	dir := t.TempDir()
+	w := open(t, setup{dir: dir})
+	a := &agentOf{node: w.join(t, "a", 4, 4096)}
+	host := w.launch(t, launch(muster.Nano))
+	a.fetches(t, w)
+	a.reports(t, w)
+	must := func(s *muster.Service, _ int64, err error) *muster.Service {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	port := 8000
+	deploy := func(name string) *muster.Service {
+		port++
+		return must(w.DeployService(ctx, muster.DeployServiceInput{
+			Name: name, InstanceID: &host.ID, Command: []string{"x"}, Port: port, Publish: &muster.Published{Protocol: muster.TCP},
+		}))
+	}
+	kept, started, removed := deploy("kept"), deploy("started"), deploy("removed")
+	a.runServices(t, w)
+	must(w.StopService(ctx, started.ID))
+	w.stop()
+	putBack := snapshot(t, dir)
+
+	w = open(t, setup{dir: dir})
+	w.returns(t, a.node)
+	must(w.StartService(ctx, started.ID))
+	must(w.RemoveService(ctx, removed.ID))
+	younger := deploy("younger")
+	a.runServices(t, w)
+	m := &a.machines[0]
+	m.Services = slices.DeleteFunc(m.Services, func(s muster.ServiceReportInput) bool { return s.ID == removed.ID })
+	w.stop()
+
+	putBack()
+	if err := store.BeginEpoch(ctx, dir, "restored"); err != nil {
+		t.Fatal(err)
+	}
+	w = open(t, setup{dir: dir})
+	if s := deploy("new"); s.Publish.Port == younger.Publish.Port {
+		t.Errorf("the new service has port %d of a service that runs on the node", s.Publish.Port)
+	}
+	a.reports(t, w)
+	for name, runs := range map[string]bool{kept.Name: true, started.Name: true, "new": true, removed.Name: false} {
+		if s := a.assigned(t, w, name); (s.Desired == muster.WantRunning && !s.Ended) != runs {
+			t.Errorf("%s is assigned as %s, ended: %t; want it to run: %t", name, s.Desired, s.Ended, runs)
+		}
 	}
 }

@@ -5,8 +5,7 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// miss updates an instance that is absent from its node's report, although the node has applied the instance's desired
-// state.
+// miss updates an instance that is absent from its node's report, although the node must have it.
 func (r *Registry) miss(v View, w *Writes, i *muster.Instance) {
 	next := i.Clone()
 	switch i.Status {
@@ -27,6 +26,14 @@ func (r *Registry) miss(v View, w *Writes, i *muster.Instance) {
 		return
 	}
 	w.Instance(next, next.StatusReason)
+}
+
+// ran reports whether an instance was running when its node was last heard of.
+func ran(i *muster.Instance) bool {
+	if i.Status == muster.Lost {
+		return i.StartedAt != nil && i.Desired == muster.WantRunning
+	}
+	return i.Status == muster.Running
 }
 
 // missingReason returns why an instance that its node does not have has ended. Only an instance that has run is known

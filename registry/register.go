@@ -74,7 +74,7 @@ func (r *Registry) RegisterNode(ctx context.Context, in muster.RegisterNodeInput
 			out.Node = before
 		}
 		w.Reported(state.ReportMark{UID: after.UID, Incarnation: in.Incarnation})
-		out.Remove = r.applyReport(v, w, after, &inventory)
+		out.Remove = r.applyReport(v, w, after, &inventory, agentRestarted(before, &in))
 		return nil
 	})
 	if err != nil {
@@ -83,6 +83,12 @@ func (r *Registry) RegisterNode(ctx context.Context, in muster.RegisterNodeInput
 	out.Revision = revision
 	r.beats.reported(out.Node.UID)
 	return out, nil
+}
+
+// agentRestarted reports whether a registration is the first of a new start of the agent, and lists all its machines. A
+// program without features may register first and report them later.
+func agentRestarted(before *muster.Node, in *muster.RegisterNodeInput) bool {
+	return before != nil && len(in.Features) > 0 && (in.Incarnation != before.Incarnation || in.BootID != before.BootID)
 }
 
 // value returns the value that p points to, or the zero value when p is nil.

@@ -33,7 +33,7 @@ func (r *Registry) ReportInstances(ctx context.Context, in muster.ReportInstance
 		}
 		n = reportedNode(w, n, &in)
 		w.Reported(state.ReportMark{UID: n.UID, Incarnation: in.Incarnation, Sequence: in.Sequence})
-		remove = r.applyReport(v, w, n, &in)
+		remove = r.applyReport(v, w, n, &in, false)
 		r.applyTaskResults(w, n, in.VolumeTasks)
 		return nil
 	})
@@ -68,8 +68,11 @@ func reportedNode(w *Writes, n *muster.Node, in *muster.ReportInstancesInput) *m
 }
 
 // applyReport updates a node's instances from a report. It matches a machine by its disk, which all generations of an
-// instance share, or else by the instance's id.
-func (r *Registry) applyReport(v View, w *Writes, n *muster.Node, in *muster.ReportInstancesInput) (remove []string) {
+// instance share, or else by the instance's id. restarted: the agent has just started. If it lacks an instance that
+// ran, its state directory is an older copy, and it must not launch the instance with an empty disk.
+func (r *Registry) applyReport(
+	v View, w *Writes, n *muster.Node, in *muster.ReportInstancesInput, restarted bool,
+) (remove []string) {
 	remove = []string{}
 	here := map[string]*muster.Instance{}
 	for i := range v.InstancesOn(n.UID) {
@@ -101,6 +104,7 @@ func (r *Registry) applyReport(v View, w *Writes, n *muster.Node, in *muster.Rep
 			r.observe(w, n, i, m)
 			services.find(i, m)
 			services.observe(i, m)
+			services.missRemoved(i, m, in)
 		}
 	}
 	r.makeRoom(v, w, n, found, reported)
@@ -108,7 +112,8 @@ func (r *Registry) applyReport(v View, w *Writes, n *muster.Node, in *muster.Rep
 	for i := range v.InstancesOn(n.UID) {
 		ends := r.endServices(v, w, i,
 			func(s *muster.Service) bool { return !there[s.ProcessID()] && applied(s.DesiredRevision) })
-		if !ends && !reported[i.ID] && (applied(i.DesiredRevision) || i.Status == muster.Unknown) {
+		expected := applied(i.DesiredRevision) || i.Status == muster.Unknown || restarted && ran(i)
+		if !ends && !reported[i.ID] && expected {
 			r.miss(v, w, i)
 		}
 	}

@@ -106,14 +106,43 @@ func (f *finder) rename(s *muster.Service) bool {
 }
 
 // caughtUp updates a service that the lost history started again after the backup to the generation that its node has.
+// It continues to run even if it is stopped in the backup.
 func (f *finder) caughtUp(s *muster.Service, m *muster.InstanceReportInput, reported *muster.ServiceReportInput) *muster.Service {
 	if reported.Generation <= s.Generation || f.fork(m, f.r.parseRecord(reported.Record, s.InstanceID)) == nil {
 		return s
 	}
 	next := s.Clone()
 	next.Generation = reported.Generation
+	runs := reported.Status == muster.ServiceDeploying || reported.Status == muster.ServiceRunning ||
+		reported.Status == muster.ServiceRestarting
+	ended := s.Desired == muster.WantStopped || s.Status == muster.ServiceStopped || s.Status == muster.ServiceFailed
+	if runs && ended && s.Replica == nil {
+		next.Status, next.StatusReason, next.Desired = muster.ServiceDeploying, "", muster.WantRunning
+		next.ExitCode, next.EndedAt, next.DrainUntil = nil, nil, nil
+	}
 	f.w.AssignService(next, "its node has restarted it since the backup")
 	return next
+}
+
+// missRemoved fails the services of a running instance that the lost history removed after the backup, so that they are
+// not started again. That shows only in a report whose agent still has the assignments of the lost history.
+func (f *finder) missRemoved(i *muster.Instance, m *muster.InstanceReportInput, in *muster.ReportInstancesInput) {
+	fork := f.v.Meta().Lineage.Fork(state.ParseLabel(in.Epoch), f.v.Head().Revision)
+	if fork == nil || in.AppliedRevision <= fork.Revision || said(i, m) != muster.Running {
+		return
+	}
+	for _, s := range f.v.ServicesOf(i.ID) {
+		reported := func(r muster.ServiceReportInput) bool { return r.ID == s.ProcessID() }
+		live := s.Status == muster.ServiceRunning || s.Status == muster.ServiceRestarting
+		if !live || s.Announced || s.DesiredRevision > fork.Revision || slices.ContainsFunc(m.Services, reported) {
+			continue
+		}
+		next := s.Clone()
+		next.Status, next.PID, next.EndedAt = muster.ServiceFailed, nil, new(state.Stamp(f.r.opts.Now()))
+		next.StatusReason = "it was removed after the restored backup was created: remove it again, or start it"
+		next.Health, next.HealthReason = muster.HealthBad, ""
+		f.w.AssignService(next, next.StatusReason)
+	}
 }
 
 // foundService returns an UNKNOWN service with the data that its node reports.

@@ -39,7 +39,8 @@ func (v View) published(node muster.NodeUID, protocol muster.PortProtocol, yield
 	}
 }
 
-// FreePort returns the lowest port of the node in the range that is free and does not rest, or 0.
+// FreePort returns the lowest port of the node in the range that is free and does not rest, or 0. After a restore
+// from a backup it returns the highest, because services that the backup lacks probably have the lowest.
 func (v View) FreePort(node muster.NodeUID, protocol muster.PortProtocol, of PortRange, now time.Time) int {
 	taken := map[int]bool{}
 	v.published(node, protocol, func(s *muster.Service) {
@@ -47,7 +48,12 @@ func (v View) FreePort(node muster.NodeUID, protocol muster.PortProtocol, of Por
 			taken[s.Publish.Port] = true
 		}
 	})
-	for port := of.From; port <= of.To; port++ {
+	restored := v.Condition(muster.Restored)
+	for k := range of.To - of.From + 1 {
+		port := of.From + k
+		if restored != nil && restored.Status == muster.Holds {
+			port = of.To - k
+		}
 		if !taken[port] {
 			return port
 		}

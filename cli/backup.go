@@ -57,6 +57,10 @@ func (a *app) createBackup(ctx context.Context, to string, images bool) error {
 		printManifest(a.std.Err, m)
 		return nil
 	}
+	if place, _ := backup.Split(to); place != "" {
+		return usageError("this command writes to a file or to standard output (-); " +
+			"for backups in a bucket, start the server with --backup-to")
+	}
 	switch info, err := os.Stat(to); {
 	case err != nil: // a new file, or WriteFile reports why not
 	case info.IsDir():
@@ -65,9 +69,13 @@ func (a *app) createBackup(ctx context.Context, to string, images bool) error {
 	case !info.Mode().IsRegular():
 		return usageError("%s is not a regular file; give the name of a file, or - for standard output", quote(to))
 	}
+	file, err := filepath.EvalSymlinks(to) // replace the file that a link leads to, not the link
+	if err != nil {
+		file = to
+	}
 	var m *backup.Manifest
 	var bytes int64
-	err := backup.WriteFile(to, func(w io.Writer) (err error) {
+	err = backup.WriteFile(file, func(w io.Writer) (err error) {
 		m, bytes, err = a.receiveBackup(ctx, w, images)
 		return err
 	})
@@ -170,6 +178,8 @@ func (a *app) restoreBackup(ctx context.Context, path, dir string) error {
 		"%s is restored. Start the server; instances launched after the backup become UNKNOWN: adopt or terminate "+
 			"them.",
 		dir)
+	a.say("Keys and join tokens that were revoked or used after the backup are valid again: " +
+		"check muster key list and muster token list.")
 	if len(m.ImagesLeftOut) > 0 {
 		a.say("Import these images again: %s", strings.Join(m.ImagesLeftOut, ", "))
 	}

@@ -88,6 +88,17 @@ func (a *app) devCommand() *cobra.Command {
 	return c
 }
 
+// checkLayout refuses to create an empty cluster inside the data directory of a server, such as a restored one.
+func (d *devFlags) checkLayout() error {
+	_, outer := os.Stat(filepath.Join(d.dir, "muster.db"))
+	if _, inner := os.Stat(d.server.DataDir); outer != nil || inner == nil {
+		return nil
+	}
+	return usageError("%s is the data directory of a server, and muster dev keeps its server's data in %s: "+
+		"restore the backup or move the files there, or run muster server --data-dir %s",
+		d.dir, d.server.DataDir, d.dir)
+}
+
 // dev runs the server and the agent until ctx ends.
 func (a *app) dev(ctx context.Context, d devFlags, log *slog.Logger) (err error) {
 	dir, err := filepath.Abs(d.dir)
@@ -96,6 +107,9 @@ func (a *app) dev(ctx context.Context, d devFlags, log *slog.Logger) (err error)
 	}
 	d.dir, d.server.DataDir, d.agent.stateDir = dir, filepath.Join(dir, "server"), filepath.Join(dir, "agent")
 	d.server.Logger = log
+	if err := d.checkLayout(); err != nil {
+		return err
+	}
 	if err := d.chooseSettings(a.serversHere()); err != nil {
 		return err
 	}

@@ -52,6 +52,8 @@ func readEnvironment(flags *pflag.FlagSet, lookup func(string) (string, bool)) e
 		}
 		for _, variable := range f.Annotations[variableKey] {
 			value, _ := lookup(variable)
+			// A value that a shell has read from a file saved on Windows can have a byte order mark and a CR.
+			value = strings.TrimSuffix(strings.TrimPrefix(value, "\ufeff"), "\r")
 			if value == "" {
 				continue
 			}

@@ -127,6 +127,10 @@ func (a *app) joinHost(wish string) (string, error) {
 		if err != nil {
 			return "", usageError("--host: %w", err)
 		}
+		here := a.endpoint.local
+		if here != nil && here.Addr.Addr().Unmap().IsLoopback() && !isLoopback("http://"+wish) {
+			a.hostOfHere(here.Addr) // says that other machines cannot join
+		}
 		return wish, nil
 	}
 	if a.endpoint.local != nil {

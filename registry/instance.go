@@ -335,6 +335,10 @@ func (r *Registry) changeInstance(ctx context.Context, id muster.InstanceID, cha
 }
 
 func refused(i *muster.Instance, verb string) *muster.Error {
+	if i.Status == muster.Unknown {
+		return muster.Errorf(muster.Conflict,
+			"instance %s is UNKNOWN and cannot be %s: run muster instance adopt %s first", i.ID, verb, i.ID)
+	}
 	return muster.Errorf(muster.Conflict,
 		"instance %s is %s and cannot be %s: wait until its status changes, or terminate it", i.ID, i.Status, verb)
 }

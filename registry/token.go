@@ -185,8 +185,12 @@ func (r *Registry) nameIsFree(v View, id muster.NodeID) error {
 	const choice = "if this is the same machine after a reinstallation, run muster node forget %s first; if not, give this machine another --id"
 	for n := range v.NodesNamed(id) {
 		if !n.Forgotten {
-			return muster.Errorf(muster.AlreadyExists, "the name %s belongs to the node at %s, last seen %s: "+choice,
-				id, n.Addr, r.LastSeen(n).Format(time.RFC3339), id)
+			seen := ""
+			if at := r.LastSeen(n); !at.IsZero() {
+				seen = ", last seen " + at.Format(time.RFC3339)
+			}
+			return muster.Errorf(muster.AlreadyExists, "the name %s belongs to the node at %s%s: "+choice,
+				id, n.Addr, seen, id)
 		}
 	}
 	for k := range r.awaited(v, string(id)) {

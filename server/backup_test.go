@@ -114,6 +114,10 @@ func TestRestore_Refuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, filepath.Join(interrupted, "admin.key"), "x", 0o600)
+	crashed := t.TempDir()
+	if err := os.Mkdir(filepath.Join(crashed, ".backup-123"), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
 		name, dir string
 		data      []byte
@@ -125,6 +129,7 @@ func TestRestore_Refuses(t *testing.T) {
 		{"something else", t.TempDir(), []byte("hello"), muster.Invalid, "not a backup"},
 		{"into a directory with something in it", used, good, muster.Conflict, "not empty: it has notes"},
 		{"after an interrupted restore", interrupted, good, "", ""},
+		{"after a crash during a backup", crashed, good, "", ""},
 		{"twice", interrupted, good, muster.Conflict, "not empty"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -69,7 +69,8 @@ func clearRestore(dir string) error {
 	}
 	names := make([]string, 0, len(entries))
 	for _, e := range entries {
-		if !slices.Contains([]string{"muster.lock", "lost+found"}, e.Name()) {
+		// The server removes the temporary files of a backup when it starts. The shell's * does not match them.
+		if name := e.Name(); name != "muster.lock" && name != "lost+found" && !strings.HasPrefix(name, backupTemp) {
 			names = append(names, e.Name())
 		}
 	}
@@ -164,7 +165,7 @@ func VerifyBackup(ctx context.Context, from io.Reader) (m *backup.Manifest, err 
 	dir, err := os.MkdirTemp("", "muster-backup-")
 	if err != nil {
 		return nil, muster.Errorf(muster.Invalid,
-			"there is not enough disk space to unpack the database: %w; set TMPDIR to another directory", err)
+			"the database cannot be unpacked: %w; set TMPDIR to another directory", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	m, err = backup.Read(from, func(_ *backup.Manifest, f backup.File) error {

@@ -6,6 +6,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"syscall"
 
 	"github.com/mattn/go-sqlite3"
 
@@ -36,6 +37,9 @@ func (s *Store) transient(err error) string {
 	cause, ok := errors.AsType[sqlite3.Error](err)
 	if !ok {
 		return ""
+	}
+	if cause.Code == sqlite3.ErrIoErr && cause.SystemErrno == syscall.ENOSPC {
+		cause.Code = sqlite3.ErrFull
 	}
 	switch cause.Code {
 	case sqlite3.ErrFull:

@@ -79,8 +79,11 @@ func (g *Group) Notify() { g.changed.raise() }
 func (g *Group) observe(leading <-chan bool) {
 	seen := make(chan raft.Observation, 1) // one is enough to look at the present state
 	g.raft.RegisterObserver(raft.NewObserver(seen, false, func(o *raft.Observation) bool {
-		_, isLeader := o.Data.(raft.LeaderObservation)
-		return isLeader
+		switch o.Data.(type) {
+		case raft.LeaderObservation, raft.RaftState:
+			return true
+		}
+		return false
 	}))
 	for {
 		g.noteLeader()
@@ -100,6 +103,11 @@ func (g *Group) observe(leading <-chan bool) {
 // noteLeader updates the contact.
 func (g *Group) noteLeader() {
 	at, id := g.raft.LeaderWithID()
+	// Raft handles heartbeats concurrently with elections. A late one from the former leader makes a candidate record
+	// that leader again, and keep it for as long as no election succeeds.
+	if g.raft.State() == raft.Candidate {
+		at, id = "", ""
+	}
 	now, before := Peer{ID: ID(id), Address: string(at)}, g.contact.Load()
 	if now == before.leader {
 		return

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -128,6 +129,7 @@ func (s *stranger) isListed() {
 type reader struct {
 	mu   sync.Mutex
 	seen map[string]uint64 // sequences, by subject
+	errs []string
 }
 
 func (c *several) read(js jetstream.JetStream) *reader {
@@ -141,7 +143,11 @@ func (c *several) read(js jetstream.JetStream) *reader {
 				r.mu.Lock()
 				defer r.mu.Unlock()
 				r.seen[m.Subject()] = meta.Sequence.Stream
-			}, jetstream.PullExpiry(2*time.Second))
+			}, jetstream.PullExpiry(2*time.Second), jetstream.ConsumeErrHandler(func(_ jetstream.ConsumeContext, err error) {
+				r.mu.Lock()
+				defer r.mu.Unlock()
+				r.errs = append(r.errs, time.Now().Format("15:04:05.000 ")+err.Error())
+			}))
 		}
 		return err == nil
 	})
@@ -152,15 +158,25 @@ func (c *several) read(js jetstream.JetStream) *reader {
 // hasAll waits until the reader has all acknowledged entries. If exact, each must have its first sequence.
 func (r *reader) hasAll(s *stranger, exact bool) {
 	s.c.t.Helper()
+	var lacks []uint64
+	defer func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if len(lacks) > 0 {
+			slices.Sort(lacks)
+			s.c.t.Logf("of %d acknowledged entries, the reader lacks %v; its errors: %q", len(s.acked), lacks, r.errs)
+		}
+	}()
 	eventually(s.c.t, "a reader has all acknowledged entries", func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
+		lacks = nil
 		for subject, sequence := range s.acked {
 			if r.seen[subject] == 0 || exact && r.seen[subject] != sequence {
-				return false
+				lacks = append(lacks, sequence)
 			}
 		}
-		return true
+		return len(lacks) == 0
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -239,4 +240,45 @@ func TestSeveralFeeds_MoveAFullStream(t *testing.T) {
 	}
 	t.Logf("%d entries: no entry was taken for %.1f s", *feedEntries, longest.Seconds())
 	c.read(other.js).hasAll(other, true)
+}
+
+// NATS can assign the consumer of a reader that reconnects to the server that has just stopped. The reader then repeats
+// its request with the same name.
+func TestSeveralFeeds_FreeAConsumerOnAStoppedServer(t *testing.T) {
+	t.Parallel()
+	c, ctx := newSeveral(t, withNATS(t), "s2", "s3"), context.Background()
+	gone := c.follower()
+	js := c.nats(c.settle())
+	c.replicated(js, 3)
+	c.risks("")
+	create := func(config jetstream.ConsumerConfig) (host string) {
+		config.Replicas, config.InactiveThreshold = 1, time.Hour
+		consumer, err := js.CreateOrUpdateConsumer(ctx, feedwire.DefaultStream, config)
+		if err != nil || consumer.CachedInfo().Cluster == nil {
+			return ""
+		}
+		return consumer.CachedInfo().Cluster.Leader
+	}
+	var reader, durable jetstream.ConsumerConfig
+	n := 0
+	eventually(t, "a reader's consumer is on "+gone, func() bool {
+		n++
+		reader = jetstream.ConsumerConfig{Name: fmt.Sprint("reader", n), MemoryStorage: true}
+		return create(reader) == gone
+	})
+	eventually(t, "a durable consumer is on "+gone, func() bool {
+		n++
+		durable = jetstream.ConsumerConfig{Durable: fmt.Sprint("durable", n)}
+		return create(durable) == gone
+	})
+
+	c.stop(gone)
+	eventually(t, "the reader's consumer is created on another server", func() bool {
+		if host := create(durable); host != "" {
+			t.Fatalf("the durable consumer was created again on %s", host)
+		}
+		return create(reader) != ""
+	})
+	c.restart(gone)
+	eventually(t, "the durable consumer is back", func() bool { return create(durable) == gone })
 }

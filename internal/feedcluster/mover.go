@@ -97,8 +97,9 @@ func NewMover(
 
 // Run moves the streams whenever the voting servers have changed.
 func (m *Mover) Run() {
-	var telling sync.WaitGroup
-	telling.Go(func() {
+	var helpers sync.WaitGroup
+	helpers.Go(m.freeStranded)
+	helpers.Go(func() {
 		for pause(m.life, tellEvery) {
 			m.tell()
 		}
@@ -110,7 +111,7 @@ func (m *Mover) Run() {
 			backoff = firstBackoff
 		}
 	}
-	telling.Wait()
+	helpers.Wait()
 	m.moving <- struct{}{} // for ever
 	m.calls.Wait()
 }

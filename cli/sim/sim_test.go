@@ -26,7 +26,8 @@ func serve(t *testing.T, network string) client.Options {
 	dir := t.TempDir()
 	s, err := server.Open(t.Context(), server.Options{
 		DataDir: dir, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),
-		HeartbeatInterval: 200 * time.Millisecond, UnhealthyAfter: 30 * time.Second, InstanceNetwork: netip.MustParsePrefix(network),
+		// A heartbeat times out after one interval, and the simulation counts that as an error.
+		HeartbeatInterval: 5 * time.Second, UnhealthyAfter: 30 * time.Second, InstanceNetwork: netip.MustParsePrefix(network),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ func TestAgent_OutlivesAnotherDatabase(t *testing.T) {
 		log := newLogs(t)
 		return g.net.start(hostNodeA, log, g.agentArgs(hostNodeA, more...)...), func() bool {
 			text, err := os.ReadFile(log.Name())
-			return err == nil && strings.Contains(string(text), "run muster token create on the server")
+			return err == nil && strings.Contains(string(text), "then muster agent --join TOKEN@HOST on this machine")
 		}
 	}
 	g.listen("--listen", "0.0.0.0:9000")

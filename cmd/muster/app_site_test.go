@@ -30,6 +30,15 @@ func appRounds() (updates, requests int) {
 	return 1, 200
 }
 
+// balancedDrain is the --drain-for behind load balancers. On a busy machine they can need longer than the default to
+// check and load their files, so only the whole proof holds them to it.
+func balancedDrain() string {
+	if isWhole() {
+		return muster.DefaultDrainFor.String()
+	}
+	return "10s"
+}
+
 func isWhole() bool { return flag.Lookup(wholeApps).Value.String() == "true" }
 
 const appPassword = "hunter2-hunter2"

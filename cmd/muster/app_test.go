@@ -47,7 +47,7 @@ func (s *appSite) scalesDown(what string, release int, urls ...string) {
 func TestApps_BehindLoadBalancers(t *testing.T) {
 	t.Parallel()
 	s := newAppSite(t, 3)
-	s.first("--replicas", "3", "--publish", "any")
+	s.first("--replicas", "3", "--publish", "any", "--drain-for", balancedDrain())
 	if nodes := s.runs(1, 3); len(slices.Compact(nodes)) != 3 {
 		t.Fatalf("the replicas run on %v", nodes)
 	}

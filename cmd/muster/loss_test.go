@@ -15,7 +15,7 @@ import (
 // balanced returns a site on which three replicas run on three hosts, behind nginx and HAProxy.
 func balanced(t *testing.T, options ...string) (*appSite, *proxies) {
 	s := newAppSite(t, 3, options...)
-	args := []string{"--replicas", "3", "--publish", "any"}
+	args := []string{"--replicas", "3", "--publish", "any", "--drain-for", balancedDrain()}
 	if isWhole() {
 		args = append(args, "--stable-for", "5s") // the default
 	}

@@ -11,7 +11,8 @@ const otherClusterPause = 12 * time.Second
 
 const otherClusterWarning = "the server does not know this node: its database may belong to another cluster, or be older than the node. " +
 	"Instances continue to run, and the node reconnects as soon as the server has the right database. " +
-	"If it already has, run muster node forget on the server if it lists this node, and muster token create, " +
+	"If the database is right, join again. If the server still lists this node, first run muster node forget NAME. " +
+	"Run muster token create on the server, " +
 	"then muster agent --join TOKEN@HOST on this machine"
 
 // refusedByOther reports whether a call failed because the server has the database of another cluster, or a database

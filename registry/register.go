@@ -85,8 +85,8 @@ func (r *Registry) RegisterNode(ctx context.Context, in muster.RegisterNodeInput
 	return out, nil
 }
 
-// agentRestarted reports whether a registration is the first of a new start of the agent, and lists all its machines. A
-// program without features may register first and report them later.
+// agentRestarted reports whether a registration is the first since the agent restarted. It returns false for agents
+// that advertise no features, because their registration may omit their machines.
 func agentRestarted(before *muster.Node, in *muster.RegisterNodeInput) bool {
 	return before != nil && len(in.Features) > 0 && (in.Incarnation != before.Incarnation || in.BootID != before.BootID)
 }

@@ -34,7 +34,7 @@ type Stored struct {
 	Name string    `json:"name"`
 	At   time.Time `json:"at"`
 	Size int64     `json:"size"` // in bytes
-	// Epoch is that of the database when the backup was written. It is empty if the name has none.
+	// Epoch is the database epoch in the file name. It is empty for older names.
 	Epoch string `json:"epoch,omitempty"`
 }
 

@@ -15,23 +15,42 @@ const restoredHolds = time.Hour
 // checkHistory begins a new epoch when a report proves that the database was restored from a backup. Reports can do
 // this only once per start of the server, which limits the harm of a stolen node key.
 func (r *Registry) checkHistory(ctx context.Context, n *muster.Node, in *muster.ReportInstancesInput) error {
-	why, fork := r.evidence(n.UID, in)
+	if r.commits.Began.Load() {
+		return nil
+	}
+	m, labels := r.View().Meta(), labelsOf(in)
+	why, fork := r.evidence(m, n.UID, in, labels)
+	epochs := 1
+	for _, label := range labels {
+		behind := m.Lineage.EpochsBehind(label)
+		if behind > 0 && why == "" {
+			why, fork = "another restore came before this one, so ids were raised again", m.Lineage.LastRestore()
+		}
+		epochs = max(epochs, behind)
+	}
 	if why == "" {
 		return nil
 	}
-	return r.commits.BeginEpoch(ctx, fmt.Sprintf("node %s reports that %s", n.ID, why), fork)
+	reason := fmt.Sprintf("node %s reports that %s", n.ID, why)
+	return r.commits.BeginEpoch(ctx, state.Restore{Reason: reason, Fork: fork, Epochs: epochs})
 }
 
-func (r *Registry) evidence(uid muster.NodeUID, in *muster.ReportInstancesInput) (why string, fork *muster.ServerStart) {
-	m := r.View().Meta()
-	if r.commits.Began.Load() {
-		return "", nil
-	}
-	if why, fork = m.Lineage.Restored(state.ParseLabel(in.Epoch), m.Head.Revision); why != "" {
-		return why, fork
-	}
+// labelsOf returns the labels of a report and of its machines.
+func labelsOf(in *muster.ReportInstancesInput) []state.Label {
+	labels := append(make([]state.Label, 0, 1+len(in.Instances)), state.ParseLabel(in.Epoch))
 	for k := range in.Instances {
-		if why, fork = m.Lineage.Restored(state.ParseLabel(in.Instances[k].Epoch), m.Head.Revision); why != "" {
+		labels = append(labels, state.ParseLabel(in.Instances[k].Epoch))
+	}
+	return labels
+}
+
+// evidence returns why a report proves that changes were lost since the present epoch began, and where the lost history
+// departed. It returns "" when the report proves nothing.
+func (r *Registry) evidence(
+	m *state.Meta, uid muster.NodeUID, in *muster.ReportInstancesInput, labels []state.Label,
+) (why string, fork *muster.ServerStart) {
+	for _, label := range labels {
+		if why, fork = m.Lineage.Restored(label, m.Head.Revision); why != "" {
 			return why, fork
 		}
 	}

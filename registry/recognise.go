@@ -32,13 +32,11 @@ func (r *Registry) recognised(v View, n *muster.Node, here map[string]*muster.In
 	}
 	i := v.Instance(m.ID)
 	switch {
-	case writtenOff(i), i == nil && fork != nil:
+	case writtenOff(i):
 		return nil, isFound // it is unknown whether it was to be terminated
-	case i == nil || i.NodeUID == n.UID:
-		return i, isOurs
 	case fork != nil:
-		return nil, isFound // the instance was placed on another node since
-	case i.Status == muster.Terminated:
+		return nil, isFound // the instance with this id is deleted, has another disk, or is on another node
+	case i == nil, i.NodeUID == n.UID, i.Status == muster.Terminated:
 		return i, isOurs
 	}
 	return i, isElsewhere

@@ -79,7 +79,9 @@ func (f *finder) isUnknown(i *muster.Instance, m *muster.InstanceReportInput, s 
 	if known := f.present[s.ID]; known != nil && known.InstanceID == i.ID {
 		return known.Process == "" && younger
 	}
-	return younger || i.Status == muster.Unknown || fork != nil && fork.Sequences == nil
+	// An earlier restore may have started a service again that this backup has as removed.
+	revived := record != nil && hasRecord(record) && !f.v.Meta().Lineage.HasEpoch(state.ParseLabel(record.Epoch))
+	return younger || revived || i.Status == muster.Unknown || fork != nil && fork.Sequences == nil
 }
 
 // fork returns the server start at which the history that assigned a service departed from the present one, or nil when

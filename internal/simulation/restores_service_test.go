@@ -41,11 +41,12 @@ func (p *restores) serve() {
 	}
 	p.launches++
 	name := fmt.Sprint("service-", p.launches)
-	_, _, err := p.server.DeployService(ctx, muster.DeployServiceInput{
+	s, _, err := p.server.DeployService(ctx, muster.DeployServiceInput{
 		InstanceID: &i.ID, Name: name, Command: []string{"serve"}, Port: 1000 + p.launches, Publish: &muster.Published{Protocol: muster.TCP},
 	})
 	if code := muster.CodeOf(err); code != muster.Limit {
 		p.must(err)
+		p.issued(string(s.ID), name)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -24,13 +23,13 @@ func TestRestores(t *testing.T) {
 	first, seeds := flagged[int](flagFirst), flag.Lookup(flagSeeds).Value.(flag.Getter).Get().(int)
 	for seed := first; seed < first+5*seeds; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			p := &restores{t: t, dice: newDice(uint64(seed), "restores"), dir: filepath.Join(t.TempDir(), "data"), asked: map[string]bool{}, ids: map[muster.InstanceID]string{}}
+			p := &restores{t: t, dice: newDice(uint64(seed), "restores"), dir: filepath.Join(t.TempDir(), "data"), asked: map[string]bool{}, ids: map[string]string{}}
 			p.play()
 		})
 	}
 }
 
-// restores is one history with a restore in it.
+// restores is one history with up to three restores in it.
 type restores struct {
 	t        *testing.T
 	dice     *dice
@@ -38,8 +37,8 @@ type restores struct {
 	server   *registry.Registry
 	end      func()
 	hosts    []*survivor
-	asked    map[string]bool              // disks that somebody wanted removed, by host
-	ids      map[muster.InstanceID]string // what each id was issued for
+	asked    map[string]bool   // disks that somebody wanted removed, by host
+	ids      map[string]string // what each id was issued for
 	launches int
 	unaware  bool // only the nodes can know of the restore
 }
@@ -69,20 +68,36 @@ func (p *restores) play() {
 		h.node = out.Node
 		p.hosts = append(p.hosts, h)
 	}
-	p.live(p.dice.below(40), p.hosts)
-	p.end()
-	backup := filepath.Join(p.t.TempDir(), "backup")
-	p.must(copyData(backup, p.dir))
-	p.start()
-	p.live(p.dice.below(40), p.hosts)
-	p.end()
-	p.restore(backup)
-	p.start()
-	heard := p.hosts[p.dice.below(len(p.hosts)):] // the others are silent for long
-	for range p.dice.within(1, 3) {
-		p.live(p.dice.below(30), heard)
+	var backups []string
+	for range p.dice.within(1, 2) {
+		p.live(p.dice.below(40), p.hosts)
 		p.end()
+		backups = append(backups, filepath.Join(p.t.TempDir(), "backup"))
+		p.must(copyData(backups[len(backups)-1], p.dir))
 		p.start()
+	}
+	p.live(p.dice.below(40), p.hosts)
+	var witness *survivor // knows of the previous restore, which no backup does
+	for range pick(p.dice, []int{1, 1, 2, 3}) {
+		p.end()
+		k := p.dice.below(len(backups))
+		if p.restore(backups[k]) {
+			backups = backups[:k+1] // the later ones have ids that the server may issue again: see decision 0027
+		}
+		p.start()
+		if witness != nil && p.dice.chance(0.7) {
+			p.sync(witness)
+		} else if witness != nil {
+			p.unaware = true
+		}
+		heard := p.hosts[p.dice.below(len(p.hosts)):] // the others are silent for long
+		for range p.dice.within(1, 3) {
+			p.live(p.dice.below(30), heard)
+			p.end()
+			p.start()
+		}
+		witness = pick(p.dice, heard)
+		p.sync(witness)
 	}
 	for range 3 {
 		for _, h := range p.hosts {
@@ -93,18 +108,28 @@ func (p *restores) play() {
 	p.end()
 }
 
-// restore puts a backup back, by one of the ways that there are.
-func (p *restores) restore(backup string) {
-	switch p.dice.below(3) {
-	case 0: // the whole machine goes back: no file tells of it
+// restore puts a backup back, by one of the ways that there are. It reports whether the whole machine went back.
+func (p *restores) restore(backup string) (rolledBack bool) {
+	way := p.dice.below(3)
+	if way == 0 { // the whole machine goes back: no file tells of it
 		p.unaware = true
 		p.must(copyData(p.dir, backup))
-	case 1:
-		p.must(errors.Join(os.RemoveAll(p.dir), os.Rename(backup, p.dir)))
-	case 2:
-		p.must(errors.Join(os.RemoveAll(p.dir), os.Rename(backup, p.dir)))
+		return true
+	}
+	p.dir = filepath.Join(p.t.TempDir(), "data")
+	p.must(copyData(p.dir, backup))
+	if way == 2 {
 		p.must(store.BeginEpoch(context.Background(), p.dir, "restored by the test"))
 	}
+	return false
+}
+
+// issued checks that an id keeps its meaning.
+func (p *restores) issued(id, name string) {
+	if before := p.ids[id]; before != "" && before != name && !p.unaware {
+		p.t.Errorf("%s was issued for %s and for %s", id, before, name)
+	}
+	p.ids[id] = name
 }
 
 func (p *restores) start() {
@@ -146,10 +171,7 @@ func (p *restores) live(steps int, heard []*survivor) {
 				continue // the volume is being removed
 			}
 			p.must(err)
-			if before := p.ids[i.ID]; before != "" && !p.unaware {
-				p.t.Errorf("%s was issued for %s and for %s", i.ID, before, name)
-			}
-			p.ids[i.ID] = name
+			p.issued(string(i.ID), name)
 		case 2:
 			if i := p.some(); i != nil {
 				p.asked[string(i.NodeUID)+"/"+diskOf(i.Machine)] = true
@@ -240,6 +262,11 @@ func (p *restores) report(h *survivor) {
 	p.must(err)
 	for _, name := range remove {
 		p.remove(h, name)
+	}
+	for i := range p.server.View().InstancesOn(h.node.UID) {
+		if i.Status == muster.Unknown {
+			p.issued(string(i.ID), h.made[i.Machine])
+		}
 	}
 }
 

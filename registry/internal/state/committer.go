@@ -192,16 +192,23 @@ func (c *Committer) Run(ctx context.Context) error {
 	}
 }
 
-// epochCall asks for a new epoch.
-type epochCall struct {
-	reason string
-	fork   *muster.ServerStart
-	done   chan error // with room for one
+// Restore is the evidence that the database was restored from a backup.
+type Restore struct {
+	Reason string
+	Fork   *muster.ServerStart // where the lost history departed
+	Epochs int                 // number of epochs to begin; each one raises the id sequences
 }
 
-// BeginEpoch begins a new epoch, at most once since the start, and returns when the state has been reloaded.
-func (c *Committer) BeginEpoch(ctx context.Context, reason string, fork *muster.ServerStart) error {
-	call := epochCall{reason, fork, make(chan error, 1)}
+// epochCall asks for a new epoch.
+type epochCall struct {
+	Restore
+	done chan error // with room for one
+}
+
+// BeginEpoch begins the epochs of a restore, at most once since the start, and returns when the state has been
+// reloaded.
+func (c *Committer) BeginEpoch(ctx context.Context, restore Restore) error {
+	call := epochCall{restore, make(chan error, 1)}
 	select {
 	case c.epochs <- call:
 	case <-ctx.Done():
@@ -224,14 +231,18 @@ func (c *Committer) begin(ctx context.Context, call epochCall) error {
 	if !able || c.Began.Load() {
 		return nil
 	}
-	if err := store.BeginEpoch(context.WithoutCancel(ctx), call.reason, call.fork); err != nil {
+	err := store.BeginEpoch(context.WithoutCancel(ctx), call.Reason, call.Fork)
+	if err != nil {
 		return err
 	}
-	c.Began.Store(true)
-	c.Logger.Warn("the database was restored from a backup: a new epoch begins", "reason", call.reason)
+	for k := 1; k < call.Epochs && err == nil; k++ {
+		err = store.BeginEpoch(context.WithoutCancel(ctx), call.Reason, call.Fork)
+	}
+	c.Began.Store(err == nil) // otherwise the node's next report begins the remaining epochs
+	c.Logger.Warn("the database was restored from a backup: a new epoch begins", "reason", call.Reason)
 	c.ready.Store(false)
 	c.reload(ctx)
-	return nil
+	return err
 }
 
 // gather takes up to MaxBatch queued mutations. Callers whose last mutation was just committed usually send the next

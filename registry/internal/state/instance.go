@@ -46,6 +46,9 @@ func instanceIndexes() []*memdb.IndexSchema {
 
 // instanceChanged updates the allocations of nodes and the services of the instance.
 func (b *Batch) instanceChanged(c change[muster.Instance]) {
+	if c.before != nil && c.after != nil { // see serviceChanged
+		c.after.DesiredRevision = max(c.after.DesiredRevision, c.before.DesiredRevision)
+	}
 	if i := c.after; c.desired {
 		i.DesiredRevision = i.Revision
 		b.Nudges[i.NodeUID] = Nudge{Instance: i.ID, DesiredRevision: i.Revision}

@@ -26,31 +26,48 @@ type Label struct {
 	tag      string
 	revision int64
 	cluster  string
+	restores int // number of former epochs; each one raised the id sequences
 }
+
+// maxEpochsBehind limits the epochs that a label can make a server begin. Each one costs a transaction.
+const maxEpochsBehind = 100
 
 // Label returns the epoch that agents get for assignments last changed at a revision. It survives restarts of the
 // server.
 func (l *Lineage) Label(revision int64) string {
+	start := &muster.ServerStart{} // stays empty if the revision is older than the record of server starts
 	for _, s := range slices.Backward(l.Starts) {
 		if s.Revision < revision {
-			return strings.Join([]string{l.epoch, strconv.FormatInt(s.At, 36), s.Tag, strconv.FormatInt(revision, 36), l.cluster}, ".")
+			start = s
+			break
 		}
 	}
-	return l.epoch // the revision is older than the record of server starts
+	if start.Tag == "" && len(l.Former) == 0 {
+		return l.epoch
+	}
+	parts := []string{l.epoch, strconv.FormatInt(start.At, 36), start.Tag, strconv.FormatInt(revision, 36), l.cluster}
+	if len(l.Former) > 0 {
+		parts = append(parts, strconv.Itoa(len(l.Former)))
+	}
+	return strings.Join(parts, ".")
 }
 
 // ParseLabel parses the text of a label. Older servers sent the epoch alone; the other fields are then empty.
 func ParseLabel(text string) Label {
 	parts := strings.Split(text, ".")
-	if len(parts) != 5 {
+	if len(parts) == 5 {
+		parts = append(parts, "0")
+	}
+	if len(parts) != 6 {
 		return Label{epoch: text}
 	}
 	at, err := strconv.ParseInt(parts[1], 36, 64)
 	revision, err2 := strconv.ParseInt(parts[3], 36, 64)
-	if err != nil || err2 != nil {
+	restores, err3 := strconv.Atoi(parts[5])
+	if err != nil || err2 != nil || err3 != nil {
 		return Label{epoch: text}
 	}
-	return Label{epoch: parts[0], at: at, tag: parts[2], revision: revision, cluster: parts[4]}
+	return Label{epoch: parts[0], at: at, tag: parts[2], revision: revision, cluster: parts[4], restores: restores}
 }
 
 // Fork returns the server start at which the history of a label departed from the present one, or nil when it is the
@@ -104,6 +121,30 @@ func (l *Lineage) Restored(a Label, head int64) (why string, fork *muster.Server
 		return "", nil // nothing was lost, or that epoch began because of it
 	}
 	return fmt.Sprintf("it was told of revision %d, which this database does not have", a.revision), fork
+}
+
+// HasEpoch reports whether the epoch of a label is the present one or a former one of this database.
+func (l *Lineage) HasEpoch(a Label) bool {
+	return a.epoch == l.epoch ||
+		slices.ContainsFunc(l.Former, func(f *muster.FormerEpoch) bool { return f.Epoch == a.epoch })
+}
+
+// EpochsBehind returns how many new epochs this database needs to raise its ids above those of a label's history. It
+// is 0 unless that history began with a restore that this database does not know, as when a backup is restored twice.
+func (l *Lineage) EpochsBehind(a Label) int {
+	if a.cluster != l.cluster || a.restores <= 0 || a.restores < len(l.Former) || l.HasEpoch(a) {
+		return 0
+	}
+	return min(a.restores-len(l.Former), maxEpochsBehind-1) + 1
+}
+
+// LastRestore returns the server start that followed the last known restore. Without one it returns the newest start.
+func (l *Lineage) LastRestore() *muster.ServerStart {
+	began := slices.IndexFunc(l.Starts, func(s *muster.ServerStart) bool { return s.Epoch == l.epoch })
+	if began < 0 || len(l.Former) == 0 {
+		return l.Newest()
+	}
+	return l.Starts[began]
 }
 
 // Newest returns the newest server start, or nil when none is recorded.

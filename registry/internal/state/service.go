@@ -46,6 +46,9 @@ func services() kind[muster.ServiceID, muster.Service] {
 
 // serviceChanged raises the desired revision of the service's node when its agent has to apply the change.
 func (b *Batch) serviceChanged(c change[muster.Service]) {
+	if c.before != nil && c.after != nil { // a mutation's second write was copied before its first one was applied
+		c.after.DesiredRevision = max(c.after.DesiredRevision, c.before.DesiredRevision)
+	}
 	if !c.desired {
 		return
 	}

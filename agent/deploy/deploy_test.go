@@ -282,13 +282,13 @@ func TestManager_DeploysFiles(t *testing.T) {
 	if r := until(muster.ServiceFailed); r.Reason == "" || r.Generation != 2 {
 		t.Errorf("with a wrong checksum it is %+v", r)
 	}
-	if left := n.running(); left != 0 {
-		t.Errorf("FAILED, it has %d processes that run", left)
-	}
+	// The report does not wait for the process of the previous generation, which has a grace period to end.
+	n.until(machine, func(r muster.ServiceReportInput) bool { return r.Status == muster.ServiceFailed && n.running() == 0 })
 	missing := *s
 	missing.Generation, missing.DeployURL = 3, server.URL+"/nothing"
 	n.want(true, &missing)
-	if r := until(muster.ServiceFailed); r.Generation == 3 && r.Reason == "" {
+	r := n.until(machine, func(r muster.ServiceReportInput) bool { return r.Status == muster.ServiceFailed && r.Generation == 3 })
+	if r.Reason == "" {
 		t.Errorf("what is not there gives %+v", r)
 	}
 }

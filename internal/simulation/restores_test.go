@@ -110,16 +110,20 @@ func (p *restores) play() {
 
 // restore puts a backup back, by one of the ways that there are. It reports whether the whole machine went back.
 func (p *restores) restore(backup string) (rolledBack bool) {
-	way := p.dice.below(3)
+	way := p.dice.below(4)
 	if way == 0 { // the whole machine goes back: no file tells of it
 		p.unaware = true
 		p.must(copyData(p.dir, backup))
 		return true
 	}
+	before := p.dir
 	p.dir = filepath.Join(p.t.TempDir(), "data")
 	p.must(copyData(p.dir, backup))
-	if way == 2 {
+	switch way {
+	case 2:
 		p.must(store.BeginEpoch(context.Background(), p.dir, "restored by the test"))
+	case 3: // only the database goes back
+		p.must(copyFile(filepath.Join(p.dir, "muster.lock"), filepath.Join(before, "muster.lock")))
 	}
 	return false
 }

@@ -58,6 +58,20 @@ func (s *Store) BeginEpoch(ctx context.Context, reason string, fork *muster.Serv
 	return nil
 }
 
+// epochsToPass returns how many epochs a restored database begins to pass the ids of the lost history. It is more than
+// one if that history began with a restore too. Servers compare their numbers of epochs to find out whose ids are
+// higher, so each gap needs its epoch.
+func epochsToPass(now, lost map[string]int64) int64 {
+	var ahead int64
+	for name, value := range lost {
+		ahead = max(ahead, value-now[name])
+	}
+	return 1 + min((ahead+sequenceGap/2)/sequenceGap, maxEpochsToPass)
+}
+
+// maxEpochsToPass limits the work of one restore. The last epoch passes the lost ids in any case.
+const maxEpochsToPass = 100
+
 // beginEpoch records the former epoch, raises every sequence above its value in lost, and updates c.
 func beginEpoch(tx *gorm.DB, c *counter, reason string, lost map[string]int64, fork *muster.ServerStart) error {
 	now, err := markOf(tx, c)

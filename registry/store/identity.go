@@ -70,6 +70,11 @@ func (s *Store) takeOver(ctx context.Context) error {
 			return err
 		}
 		if why != "" {
+			for range epochsToPass(before.Sequences, s.lock.left.Sequences) - 1 {
+				if err := beginEpoch(tx, &c, why, nil, nil); err != nil {
+					return err
+				}
+			}
 			if err := beginEpoch(tx, &c, why, s.lock.left.Sequences, nil); err != nil {
 				return err
 			}

@@ -147,3 +147,54 @@ func TestRestore_LeavesServicesAsTheyRun(t *testing.T) {
 		}
 	}
 }
+
+// An agent that has restarted knows its services only from their records.
+func TestRestore_LeavesServicesAsTheirRecordsSay(t *testing.T) {
+	dir := t.TempDir()
+	w := open(t, setup{dir: dir})
+	a := &agentOf{node: w.join(t, "a", 4, 4096)}
+	host := w.launch(t, launch(muster.Nano))
+	a.fetches(t, w)
+	a.reports(t, w)
+	must := func(s *muster.Service, _ int64, err error) muster.ServiceID {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s.ID
+	}
+	deploy := func(name string) muster.ServiceID {
+		return must(w.DeployService(ctx, muster.DeployServiceInput{Name: name, InstanceID: &host.ID, Command: []string{"x"}}))
+	}
+	deploy("kept")
+	started, stopped, overruled := deploy("started"), deploy("stopped"), deploy("overruled")
+	a.runServices(t, w)
+	must(w.StopService(ctx, started))
+	w.stop()
+	putBack := snapshot(t, dir)
+
+	w = open(t, setup{dir: dir})
+	w.returns(t, a.node)
+	must(w.StartService(ctx, started))
+	must(w.StopService(ctx, stopped))
+	must(w.StopService(ctx, overruled))
+	a.runServices(t, w)
+	w.stop()
+
+	putBack()
+	if err := store.BeginEpoch(ctx, dir, "restored"); err != nil {
+		t.Fatal(err)
+	}
+	w = open(t, setup{dir: dir})
+	must(w.RestartService(ctx, overruled))
+	a.desired = &muster.Assignments{}
+	for k := range a.machines[0].Services {
+		a.machines[0].Services[k].Status = muster.ServicePending
+	}
+	a.reports(t, w)
+	for name, runs := range map[string]bool{"kept": true, "started": true, "stopped": false, "overruled": true} {
+		if s := a.assigned(t, w, name); (s.Desired == muster.WantRunning && !s.Ended) != runs {
+			t.Errorf("%s is assigned as %s, ended: %t; want it to run: %t", name, s.Desired, s.Ended, runs)
+		}
+	}
+}

@@ -305,19 +305,24 @@ func (r *Registry) StopService(ctx context.Context, id muster.ServiceID) (*muste
 			return s, nil
 		}
 		next := s.Clone()
-		next.Desired = muster.WantStopped
 		next.DrainUntil = drainService(s, v.AnyInstance(s.InstanceID), state.Stamp(r.opts.Now()))
 		reason := r.draining("a stop was requested", next.DrainUntil)
-		switch s.Status {
-		case muster.ServiceDeploying, muster.ServiceRunning, muster.ServiceRestarting:
-			next.Status, next.StatusReason = muster.ServiceStopping, reason
-		case muster.ServicePending:
-			next.Status, next.StatusReason = muster.ServiceStopped, reason
-		}
-		next.Health, next.HealthReason = state.HealthOf(next), ""
+		stopService(next, reason)
 		w.AssignService(next, reason)
 		return next, nil
 	})
+}
+
+// stopService changes the copy of a service so that its agent stops it.
+func stopService(s *muster.Service, reason string) {
+	s.Desired = muster.WantStopped
+	switch s.Status {
+	case muster.ServiceDeploying, muster.ServiceRunning, muster.ServiceRestarting:
+		s.Status, s.StatusReason = muster.ServiceStopping, reason
+	case muster.ServicePending:
+		s.Status, s.StatusReason = muster.ServiceStopped, reason
+	}
+	s.Health, s.HealthReason = state.HealthOf(s), ""
 }
 
 // RemoveService deletes a service, and the instance that was launched for it. The service is REMOVING until its node

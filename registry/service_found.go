@@ -107,16 +107,38 @@ func (f *finder) rename(s *muster.Service) bool {
 	return true
 }
 
-// caughtUp updates a service that the lost history started again after the backup to the generation that its node has.
-// It continues to run even if it is stopped in the backup.
+// caughtUp updates a service that the lost history stopped or started after the backup, so that its process stays as it
+// is. An agent that has just started reports only PENDING, so the record tells what was wanted.
 func (f *finder) caughtUp(s *muster.Service, m *muster.InstanceReportInput, reported *muster.ServiceReportInput) *muster.Service {
-	if reported.Generation <= s.Generation || f.fork(m, f.r.parseRecord(reported.Record, s.InstanceID)) == nil {
+	if reported.Generation < s.Generation {
 		return s
+	}
+	pending := reported.Status == muster.ServicePending
+	if reported.Generation == s.Generation && !pending {
+		return s
+	}
+	record := f.r.parseRecord(reported.Record, s.InstanceID)
+	fork := f.fork(m, record)
+	if fork == nil {
+		return s
+	}
+	var wanted muster.DesiredStatus
+	if pending && record != nil && s.DesiredRevision <= fork.Revision {
+		wanted = record.Desired
 	}
 	next := s.Clone()
 	next.Generation = reported.Generation
+	if wanted == muster.WantStopped && s.Desired == muster.WantRunning && s.Replica == nil {
+		const reason = "it was stopped after the restored backup was created"
+		stopService(next, reason)
+		f.w.AssignService(next, reason)
+		return next
+	}
+	if reported.Generation == s.Generation {
+		return s
+	}
 	runs := reported.Status == muster.ServiceDeploying || reported.Status == muster.ServiceRunning ||
-		reported.Status == muster.ServiceRestarting
+		reported.Status == muster.ServiceRestarting || wanted == muster.WantRunning
 	ended := s.Desired == muster.WantStopped || s.Status == muster.ServiceStopped || s.Status == muster.ServiceFailed
 	if runs && ended && s.Replica == nil {
 		next.Status, next.StatusReason, next.Desired = muster.ServiceDeploying, "", muster.WantRunning

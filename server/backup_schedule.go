@@ -24,6 +24,9 @@ const (
 	lastBackupRetry  = 10 * time.Minute
 )
 
+// epochPoll is the interval at which the schedule looks for a new epoch.
+const epochPoll = 2 * time.Second
+
 // backups writes scheduled backups and tracks the last completed one.
 type backups struct {
 	s      *term
@@ -95,6 +98,7 @@ func (b *backups) run(ctx context.Context) error {
 	first := min(firstBackupRetry, b.s.options.Backup.Every)
 	retry := first
 	for {
+		epoch := b.s.registry.ServerInfo().Epoch
 		wait, err := b.step(ctx)
 		if ctx.Err() != nil {
 			return nil
@@ -106,12 +110,25 @@ func (b *backups) run(ctx context.Context) error {
 		} else {
 			retry = first
 		}
-		select {
-		case <-ctx.Done():
+		if !b.sleep(ctx, wait, epoch) {
 			return nil
-		case <-time.After(wait):
 		}
 	}
+}
+
+// sleep waits for the given time, or until a node's report has ended the epoch. It returns false when ctx ends.
+func (b *backups) sleep(ctx context.Context, wait time.Duration, epoch string) bool {
+	due := time.After(wait)
+	for b.s.registry.ServerInfo().Epoch == epoch {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-due:
+			return true
+		case <-time.After(epochPoll):
+		}
+	}
+	return true
 }
 
 // step writes a backup if one is due, and returns the time until the next one.

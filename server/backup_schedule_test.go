@@ -137,3 +137,34 @@ func TestBackup_RestoredCopyLeavesTheOriginalsBackups(t *testing.T) {
 		t.Errorf("the backup of the original: %v", err)
 	}
 }
+
+func TestBackup_IsWrittenWhenANodeRevealsARestore(t *testing.T) {
+	place := t.TempDir()
+	s := open(t, server.Options{Backup: server.BackupOptions{To: place, Every: time.Hour, Keep: 1}})
+	defer run(t, s)()
+	c := connect(t, s)
+	written := func(count int) func() bool {
+		return func() bool {
+			names, _ := filepath.Glob(filepath.Join(place, "*.backup"))
+			return len(names) == count
+		}
+	}
+	eventually(t, "the first backup is written", written(1))
+	in := muster.RegisterNodeInput{
+		ID: "a", Hostname: "a", Addr: "127.0.0.1", Port: 1, Role: muster.Compute, CPUCount: 1, MemoryMB: 1024, Incarnation: 1,
+	}
+	joined, err := c.RegisterNode(t.Context(), in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	in.UID = &joined.Node.UID
+	info, err := c.ServerInfo(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	in.Epoch = "another.0..0." + info.ClusterUID[:6] + ".1" // the label of an epoch that began with a restore
+	if _, err := c.RegisterNode(t.Context(), in); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the new epoch has a backup", written(2))
+}

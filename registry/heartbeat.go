@@ -213,7 +213,10 @@ func unknownNode(uid muster.NodeUID) *muster.Error {
 
 func superseded(n *muster.Node) *muster.Error {
 	return muster.Errorf(muster.Superseded,
-		"node %s was registered by a newer agent process (incarnation %d): stop this agent", n.ID, n.Incarnation)
+		"node %s was registered by a newer agent process (incarnation %[2]d): stop this agent; "+
+			"if no other one runs and its state directory is an older copy, "+
+			`set "incarnation" in agent.json to %[2]d and start it again`,
+		n.ID, n.Incarnation)
 }
 
 // LastSeen returns the time of a node's last heartbeat. If there was none since the server started, it is the stored

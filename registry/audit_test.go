@@ -270,7 +270,7 @@ func TestAudit_FiltersAndPages(t *testing.T) {
 func TestAudit_IsKeptByAge(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		w := open(t, setup{dir: dir, opts: registry.Options{KeepAudit: 24 * time.Hour}})
+		w := open(t, setup{dir: dir, opts: forDays(registry.Options{KeepAudit: 24 * time.Hour})})
 		w.AuditRefused(muster.Principal{Action: "old"}, muster.Errorf(muster.Forbidden, "no"))
 		time.Sleep(12 * time.Hour)
 		w.AuditRefused(muster.Principal{Action: "new"}, muster.Errorf(muster.Forbidden, "no"))

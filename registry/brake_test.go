@@ -319,7 +319,7 @@ func TestLiveness_Evidence(t *testing.T) {
 }
 
 func TestNode_TombstoneAndForget(t *testing.T) {
-	bubble(t, func(t *testing.T, w *world, _ *ledger) {
+	bubbleWith(t, forDays(registry.Options{}), func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 4, 4096)
 		if _, _, err := w.CordonNode(ctx, "n1", "disk swap"); err != nil {
 			t.Fatal(err)

@@ -311,7 +311,7 @@ func TestKey_AHeartbeatIsAUse(t *testing.T) {
 }
 
 func TestKey_LastUsedToTheHour(t *testing.T) {
-	bubble(t, func(t *testing.T, w *world, l *ledger) {
+	bubbleWith(t, forDays(registry.Options{}), func(t *testing.T, w *world, l *ledger) {
 		k, text := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Viewer})
 		if w.LastUsed(k) != nil {
 			t.Error("it was used before it was made")
@@ -403,7 +403,7 @@ func value(at *time.Time) string {
 func TestKey_EndedOnesAreForgottenWithTheAudit(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		w := open(t, setup{dir: dir, opts: registry.Options{KeepAudit: 24 * time.Hour}})
+		w := open(t, setup{dir: dir, opts: forDays(registry.Options{KeepAudit: 24 * time.Hour})})
 		good, _ := w.made(t, muster.CreateAccessKeyInput{Name: "good", Role: muster.Viewer})
 		revoked, _ := w.made(t, muster.CreateAccessKeyInput{Name: "revoked", Role: muster.Viewer})
 		expired, text := w.made(t, muster.CreateAccessKeyInput{Name: "expired", Role: muster.Viewer, ExpiresAt: new(time.Now().Add(time.Hour))})

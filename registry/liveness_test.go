@@ -41,10 +41,21 @@ func (l *ledger) SaveLastUsed(ctx context.Context, used map[muster.KeyID]time.Ti
 
 // bubble runs a test on a real database under virtual time.
 func bubble(t *testing.T, test func(t *testing.T, w *world, l *ledger)) {
+	bubbleWith(t, registry.Options{}, test)
+}
+
+// forDays returns options for tests that sleep for days of virtual time. With the default intervals, each day takes
+// seconds of real time.
+func forDays(o registry.Options) registry.Options {
+	o.SweepInterval, o.FlushInterval = 10*time.Second, 10*time.Minute
+	return o
+}
+
+func bubbleWith(t *testing.T, o registry.Options, test func(t *testing.T, w *world, l *ledger)) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		l := &ledger{}
-		w := open(t, setup{dir: dir, wrap: func(s registry.Store) registry.Store {
+		w := open(t, setup{dir: dir, opts: o, wrap: func(s registry.Store) registry.Store {
 			l.Store = s
 			return l
 		}})

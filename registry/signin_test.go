@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry"
 )
 
 // key makes an access key and returns it with a context of its holder.
@@ -95,7 +96,7 @@ func TestSession_CodeIsGoodForNothingOnceItsKeyIsRevoked(t *testing.T) {
 }
 
 func TestSession_ThereAreOnlySoMany(t *testing.T) {
-	bubble(t, func(t *testing.T, w *world, _ *ledger) {
+	bubbleWith(t, forDays(registry.Options{}), func(t *testing.T, w *world, _ *ledger) {
 		_, holder := w.key(t, "carol", muster.Viewer)
 		_, other := w.key(t, "dave", muster.Viewer)
 		const most = 100

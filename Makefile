@@ -125,9 +125,14 @@ generate: ## write the generated code anew: gqlgen, genqlient, muster-init, the 
 
 check: ## what CI asks before the tests: generated code is current, lint, the checks of the console, and compat
 	@internal/build/setup.sh test
-	@internal/build/generated.sh --check
-	@internal/build/console-check.sh
+	@$(MAKE) --no-print-directory --jobs=2 --output-sync check-generated check-console
 	@$(MAKE) --no-print-directory --jobs=2 --output-sync lint compat # compat mostly waits
+
+.PHONY: check-generated check-console
+check-generated:
+	@internal/build/generated.sh --check
+check-console:
+	@internal/build/console-check.sh
 
 compat: ## check that all that the last release offers still works
 	@internal/build/setup.sh run

@@ -1,6 +1,9 @@
 #!/usr/bin/env bash
 # Runs all Go tests that this machine can run; the arguments are go test's. It
 # goes on after a failure, so that one run tells them all.
+#
+# The last packages mostly wait. Before they start, it creates the file that TEST_IDLE_FILE names, if that is set, so
+# that CI can start other work.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -23,6 +26,7 @@ if [ -n "$program" ]; then
 	"${test[@]}" -parallel=4 "$@" "$program" >"$log" 2>&1 &
 fi
 "${test[@]}" -skip="$skip" "$@" $together || status=$?
+[ -z "${TEST_IDLE_FILE-}" ] || touch "$TEST_IDLE_FILE"
 if [ -n "$alone" ]; then
 	"${test[@]}" -p=1 "$@" $alone || status=$?
 fi

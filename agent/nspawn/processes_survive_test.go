@@ -104,8 +104,7 @@ func TestProcess_SurvivesItsSupervisor(t *testing.T) {
 	}
 	// Killed with its supervisor, nobody knows how it ended.
 	p = startProcess(t, d, spec)
-	kill(t, attendantOf(t, h, spec.ProcessRef))
-	kill(t, p.PID)
+	killAll(t, attendantOf(t, h, spec.ProcessRef), p.PID)
 	if p = awaitProcess(t, d, spec.ProcessRef, ended); p.ExitCode != nil || p.Reason != "ended while its supervisor was gone: exit status unknown" {
 		t.Errorf("killed with its supervisor it ended as %+v", p)
 	}

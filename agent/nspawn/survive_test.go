@@ -9,6 +9,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn"
@@ -42,6 +45,32 @@ func kill(t *testing.T, pid int) {
 	t.Helper()
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// killAll kills processes and waits until they have ended. On a busy machine that takes a while. If the driver looked
+// earlier, it would give them a new supervisor, which would learn their exit status.
+func killAll(t *testing.T, pids ...int) {
+	t.Helper()
+	var exits []unix.PollFd
+	for _, pid := range pids {
+		fd, err := unix.PidfdOpen(pid, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer unix.Close(fd)
+		exits = append(exits, unix.PollFd{Fd: int32(fd), Events: unix.POLLIN})
+	}
+	for _, pid := range pids {
+		kill(t, pid)
+	}
+	deadline := time.Now().Add(time.Minute)
+	for i, exit := range exits {
+		for n := 0; n < 1; n, _ = unix.Poll([]unix.PollFd{exit}, 100) { // a signal can interrupt it
+			if time.Now().After(deadline) {
+				t.Fatalf("process %d has not ended", pids[i])
+			}
+		}
 	}
 }
 
@@ -124,9 +153,7 @@ func TestSurvive_Kills(t *testing.T) {
 			for _, which := range c.kill {
 				pids = append(pids, pid(t, h, spec.Machine, which))
 			}
-			for _, pid := range pids {
-				kill(t, pid)
-			}
+			killAll(t, pids...)
 			m := await(t, d, spec.Machine, exited)
 			if !strings.Contains(m.Reason, c.reason) {
 				t.Errorf("ended with %q, want %q", m.Reason, c.reason)

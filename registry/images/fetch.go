@@ -35,7 +35,7 @@ func (a *adding) fetch(ctx context.Context, digest string, blob oci.Blob) (muste
 		return muster.ImageLayer{}, err
 	}
 	// The next attempt finds this file, and verifies it again.
-	part, err := os.OpenFile(a.stagedPath(digest, ".part"), os.O_RDWR|os.O_CREATE, 0o600)
+	part, err := os.OpenFile(a.stagedPath(digest, partSuffix), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return muster.ImageLayer{}, err
 	}

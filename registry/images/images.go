@@ -31,7 +31,8 @@ const (
 
 	manifestSuffix = ".json"
 	layerSuffix    = ".layer" // a tar file, compressed with gzip or zstd
-	staged         = ".pull-" // prefix of a directory with the layers of an incomplete OCI image
+	partSuffix     = ".part"  // the download of a layer
+	staged         = ".pull-" // prefix of a directory with the downloads of an OCI image
 )
 
 // Options contains the settings of a Store. Only Dir is required.

@@ -40,6 +40,9 @@ type adding struct {
 
 // Add stores an OCI image, and fetches the layers that the store lacks. After UNAVAILABLE or the end of ctx, the next
 // call for that image resumes; other errors leave no files. progress may be nil.
+//
+// The downloads remain until the Archive is released before the end of ctx. If the server ends before the image has a
+// name, Sweep deletes the image, and the next call stores it again without a download.
 func (s *Store) Add(ctx context.Context, img *oci.Image, progress Progress) (_ *Archive, err error) {
 	leave, err := s.stage(ctx, img.Digest)
 	if err != nil {
@@ -49,14 +52,14 @@ func (s *Store) Add(ctx context.Context, img *oci.Image, progress Progress) (_ *
 	a := &adding{
 		Store:    s,
 		image:    img,
-		dir:      filepath.Join(s.o.Dir, staged+hexOf(img.Digest)),
+		dir:      s.stagingDir(img.Digest),
 		progress: progress,
 		layers:   map[string]muster.ImageLayer{},
 		arrived:  map[string]int64{},
 	}
 	defer func() {
 		a.release(a.holds...)
-		if _, resumes := errors.AsType[*interrupted](err); !resumes && (err == nil || ctx.Err() == nil) {
+		if _, resumes := errors.AsType[*interrupted](err); err != nil && !resumes && ctx.Err() == nil {
 			_ = os.RemoveAll(a.dir) // Sweep retries
 		}
 		if err != nil && ctx.Err() == nil {
@@ -66,7 +69,29 @@ func (s *Store) Add(ctx context.Context, img *oci.Image, progress Progress) (_ *
 	if err := a.fetchAll(ctx); err != nil {
 		return nil, err
 	}
-	return a.commit()
+	m, err := a.commit()
+	if err != nil {
+		return nil, err
+	}
+	kept := &Archive{Manifest: m}
+	kept.Digest, kept.release = m.Digest, func() {
+		if ctx.Err() == nil {
+			s.removeDownloads(m.Digest)
+		}
+		s.release(m.Digest)
+	}
+	return kept, nil
+}
+
+func (s *Store) stagingDir(digest string) string { return filepath.Join(s.o.Dir, staged+hexOf(digest)) }
+
+// removeDownloads deletes the staging directory of an image, unless a call of Add uses it.
+func (s *Store) removeDownloads(digest string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.staging[digest] == nil {
+		_ = os.RemoveAll(s.stagingDir(digest)) // Sweep retries
+	}
 }
 
 // stage waits until no other call adds the image of a digest.
@@ -205,8 +230,8 @@ func (a *adding) manifest(before *muster.ImageManifest) *muster.ImageManifest {
 	return m
 }
 
-// commit moves the staged layers into the store, and then writes the manifest.
-func (a *adding) commit() (*Archive, error) {
+// commit moves the staged layers into the store, writes the manifest, and holds the image.
+func (a *adding) commit() (*muster.ImageManifest, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	stored := a.storedLocked()
@@ -230,9 +255,7 @@ func (a *adding) commit() (*Archive, error) {
 	}
 	a.manifests[m.Digest] = m
 	a.held[m.Digest]++
-	store, kept := a.Store, &Archive{Manifest: m}
-	kept.Digest, kept.release = m.Digest, func() { store.release(m.Digest) }
-	return kept, nil
+	return m, nil
 }
 
 func (a *adding) stagedPath(digest, suffix string) string {

@@ -39,7 +39,12 @@ func (s *Store) importLayout(ctx context.Context, f *os.File) (*Archive, error) 
 	if err != nil {
 		return nil, s.failed(err)
 	}
-	return s.Add(ctx, img, nil)
+	kept, err := s.Add(ctx, img, nil)
+	if err != nil {
+		return nil, err
+	}
+	s.removeDownloads(img.Digest) // an import is never resumed
+	return kept, nil
 }
 
 // extract writes the files of an archive to a directory, under numbers: their names, modes and links stay data.

@@ -284,12 +284,22 @@ func (a *app) explain(err error) error {
 	switch {
 	case a.endpoint == nil:
 		return err
+	case muster.CodeOf(err) == muster.Unauthenticated && a.keyHasAppeared():
+		return muster.Errorf(muster.Unavailable,
+			"the server at %s was still starting; run the command again", redacted(a.endpoint.url))
 	case muster.CodeOf(err) == muster.Unauthenticated:
 		return a.endpoint.explain(err)
 	case muster.CodeOf(err) == muster.Unavailable:
 		return a.endpoint.explainNoServer(err)
 	}
 	return err
+}
+
+// keyHasAppeared reports whether the command found no key, but would find one now: the server on this machine has
+// announced itself while the command was connecting.
+func (a *app) keyHasAppeared() bool {
+	now := &endpoint{url: a.endpoint.url, named: true}
+	return a.endpoint.key == "" && a.fill(now, nil) == nil && now.first
 }
 
 func (t *endpoint) explain(err error) error {

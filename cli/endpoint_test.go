@@ -196,6 +196,35 @@ func TestKey_OfTheServerOfThisMachine(t *testing.T) {
 	}
 }
 
+func TestKey_OfAServerThatStartsAfterTheCommand(t *testing.T) {
+	for name, c := range map[string]struct {
+		starts bool
+		code   int
+		want   string
+	}{
+		"this server starts":    {true, 6, "was still starting; run the command again"},
+		"another server starts": {false, 1, "requires an access key, and none was found"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, other := newDesk(t), newWitness(t)
+			s := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+				started := other.url
+				if c.starts {
+					started = "http://" + r.Host
+				}
+				d.announce(started, newKey("k-1"), 0o600)
+				out.Header().Set("Content-Type", "application/json")
+				out.WriteHeader(http.StatusUnauthorized)
+				_, _ = io.WriteString(out, `{"errors": [{"message": "no key", "extensions": {"code": "UNAUTHENTICATED"}}]}`)
+			}))
+			defer s.Close()
+			if code, _, said := d.run("", nil, "node", "list", "--server", s.URL); code != c.code || !strings.Contains(said, c.want) {
+				t.Errorf("it ended with %d and said %q", code, said)
+			}
+		})
+	}
+}
+
 // TestKey_IsRefusedBeforeAnybodySeesIt: files that others can read, and what is no key.
 func TestKey_IsRefusedBeforeAnybodySeesIt(t *testing.T) {
 	key := newKey("k-1")

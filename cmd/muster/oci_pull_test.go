@@ -205,6 +205,8 @@ func (h *harboured) killedPulls(t *testing.T) {
 		h.push(name, h.shell(layer))
 		pattern := strings.Replace(step.files, "HEX", strings.TrimPrefix(ocitest.Digest(layer), "sha256:"), 1)
 		before, faster := h.travelled(), h.slowly(100)
+		// The kill can come between a launch and its answer, so the retry needs the same request id.
+		launch := []string{"--type", "SMALL", "--name", "killed", "--image", name, "--request-id", fmt.Sprint("killed-", n)}
 		var finished atomic.Bool
 		pulled := make(chan error, 1)
 		go func() {
@@ -213,7 +215,7 @@ func (h *harboured) killedPulls(t *testing.T) {
 				_, err = h.try("image", "pull", name)
 			}
 			if err == nil {
-				_, err = h.try("instance", "launch", "--type", "SMALL", "--name", "killed", "--image", name)
+				_, err = h.try(append([]string{"instance", "launch"}, launch...)...)
 			}
 			finished.Store(true)
 			pulled <- err
@@ -222,7 +224,7 @@ func (h *harboured) killedPulls(t *testing.T) {
 		h.restart(step.victim)
 		if err := <-pulled; err != nil {
 			t.Logf("%v", err)
-			h.begun("--type", "SMALL", "--name", "killed", "--image", name)
+			h.begun(launch...)
 		}
 		faster()
 		h.until("it runs", func() bool { _, err := h.try("exec", "killed", "--", "id"); return err == nil })

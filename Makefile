@@ -66,17 +66,17 @@ test-packages: ## install the program in the ways that docs/install.md describes
 	@$(MAKE) --no-print-directory $(BIN)
 	@ARCH=amd64 VERSION=0.0.1 OUT=bin/test-packages/0.0.1 internal/build/package.sh
 	@VERSION=0.0.2 OUT=bin/test-packages/0.0.2 internal/build/package.sh
-	go test -tags=packages -count=1 -timeout=30m -run='^TestPackages_' ./cmd/muster
+	go test -count=1 -timeout=30m -run='^TestPackages_' ./internal/test/e2e
 
 test-images: ## build, pull and run OCI images with a real builder and registry: as root
 	@internal/build/setup.sh images
-	go test -tags=images -count=1 -timeout=30m -run='^TestOCI_' ./cmd/muster
+	go test -count=1 -timeout=30m -run='^TestOCI_' ./internal/test/e2e
 
 test-console: ## use the console in a real browser, against real instances: as root
 	@internal/build/setup.sh images
 	@internal/build/setup.sh generate
 	@internal/build/console-check.sh --install
-	go test -tags=console -count=1 -timeout=30m -run='^TestConsole_' ./cmd/muster
+	go test -count=1 -timeout=30m -run='^TestConsole_' ./internal/test/e2e
 
 proof: ## run the long proofs, or one of them with ONLY=NAME: minutes to hours, as root
 	@internal/build/setup.sh test
@@ -85,7 +85,7 @@ proof: ## run the long proofs, or one of them with ONLY=NAME: minutes to hours, 
 race: ## run the tests where goroutines matter under the race detector
 	@internal/build/setup.sh test
 	go test -race -timeout=15m $(RACE)
-	go test -race -timeout=15m -run='^Test(Watch|Server)_' ./cmd/muster
+	go test -race -timeout=15m -run='^Test(Watch|Server)_' ./internal/test/e2e
 
 fuzz: ## run each fuzz target for FUZZTIME (10s)
 	@internal/build/setup.sh run
@@ -113,8 +113,8 @@ bench-growth: ## measure each operation among 100, 1,000 and 10,000 nodes
 lint: ## formatting, vet, staticcheck and the rules of the house
 	@unformatted=$$(go tool gofumpt -l .); \
 	if [ -n "$$unformatted" ]; then echo "not formatted: run \`go tool gofumpt -w\` on:" $$unformatted; exit 1; fi
-	go vet -tags=upgrade,packages,images,console ./...
-	go tool staticcheck -tags=upgrade,packages,images,console ./...
+	go vet ./...
+	go tool staticcheck ./...
 	go -C internal/bench/peers vet .
 	cd internal/bench/peers && "$$(go -C ../../.. tool -n staticcheck)" .
 	go test ./internal/deptest

@@ -10,7 +10,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-needs_root=(archive registry/images agent/nspawn agent/nspawn/cgroup agent/network agent/image internal/testhost cmd/muster)
+needs_root=(archive registry/images agent/nspawn agent/nspawn/cgroup agent/network agent/image internal/testhost internal/test/e2e)
 tests_need_root=(TestManager_MakesRoom TestStore_CheckDisk TestServers_OfADynamicUser)
 needs_chromium=(server/console/browsertest)
 needs_node=(graph/transport/audit)
@@ -18,7 +18,7 @@ needs_balancers=(cli/render/tooltest)
 needs_proxies=(internal/proxytest)
 needs_s3=(internal/backup/targettest)
 needs_nats=(registration/natstest)
-alone=(agent/nspawn agent/network internal/testhost cmd/muster)
+alone=(agent/nspawn agent/network internal/testhost internal/test/e2e)
 
 module=$(go list -m)
 left_out=()

@@ -14,8 +14,8 @@ export RAPID_SEED=${RAPID_SEED:-1}
 together=$(internal/build/packages.sh together)
 alone=$(internal/build/packages.sh alone)
 skip=$(internal/build/packages.sh skip)
-program=$(grep '/cmd/muster$' <<<"$alone" || true)
-alone=$(grep -v '/cmd/muster$' <<<"$alone" || true)
+program=$(grep '/internal/test/e2e$' <<<"$alone" || true)
+alone=$(grep -v '/internal/test/e2e$' <<<"$alone" || true)
 # The time limit only ends a test that hangs. Beside other work, a package takes several times its usual time.
 test=(go test -timeout=40m)
 status=0

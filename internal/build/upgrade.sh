@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Upgrades a running cluster of an earlier commit in place: see TestUpgrade in cmd/muster.
+# Upgrades a running cluster of an earlier commit in place: see TestUpgrade in internal/test/e2e.
 # That commit is built from history, once. The arguments are go test's.
 #
 #   internal/build/upgrade.sh [-v] [-run 'TestUpgrade/server_first']
@@ -25,4 +25,4 @@ if [ ! -x "$program" ]; then
 	(cd "$source" && go build -buildvcs=false -o "$program.new" ./cmd/muster)
 	mv "$program.new" "$program"
 fi
-go test -tags=upgrade -count=1 -timeout=8m -run='^TestUpgrade$' "$@" ./cmd/muster -upgrade.from="$program"
+go test -count=1 -timeout=8m -run='^TestUpgrade$' "$@" ./internal/test/e2e -upgrade.from="$program"

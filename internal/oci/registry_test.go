@@ -16,7 +16,7 @@ import (
 )
 
 // flaky serves an image as a registry does, after fault has answered the first request for each path. The tests of
-// cmd/muster use a real registry, which cannot be made to fail like this.
+// internal/test/e2e use a real registry, which cannot be made to fail like this.
 func flaky(t *testing.T, fault func(http.ResponseWriter, *http.Request) bool) imageref.Ref {
 	dir, digest := ocitest.Layout(t, ocitest.Image{Architecture: "amd64", ConfigType: "application/vnd.a.signature"},
 		ocitest.Image{Architecture: "amd64"})

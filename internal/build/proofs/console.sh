@@ -6,5 +6,5 @@ PATH=$PATH:/usr/sbin
 internal/build/setup.sh images
 internal/build/setup.sh generate
 internal/build/console-check.sh --install
-go test ./cmd/muster -tags=console -run='^TestConsole_(TenProblems|Sessions)$' -count=1 -v -parallel=1 -idle
-go test ./cmd/muster -tags=console -run='^TestConsole_Scale$' -count=1 -v -timeout=1h -apps.whole
+go test ./internal/test/e2e -run='^TestConsole_(TenProblems|Sessions)$' -count=1 -v -parallel=1 -idle
+go test ./internal/test/e2e -run='^TestConsole_Scale$' -count=1 -v -timeout=1h -apps.whole

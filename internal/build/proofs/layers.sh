@@ -3,4 +3,4 @@
 # image within 1.5 times the time of a present one.
 set -euo pipefail
 internal/build/setup.sh images
-go test -tags=images ./cmd/muster -run='^TestOCI_Layers$' -count=1 -v -timeout=30m -idle
+go test ./internal/test/e2e -run='^TestOCI_Layers$' -count=1 -v -timeout=30m -idle

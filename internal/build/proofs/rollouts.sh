@@ -3,5 +3,5 @@
 # fixed port; then the simulation of apps with 1,000 seeds.
 set -euo pipefail
 PATH=$PATH:/usr/sbin
-go test ./cmd/muster -run='^TestApps_' -count=1 -v -timeout=1h -parallel=4 -apps.whole
+go test ./internal/test/e2e -run='^TestApps_' -count=1 -v -timeout=1h -parallel=4 -apps.whole
 go test ./internal/simulation -run='^TestApps$' -count=1 -timeout=3h -simulation.seeds=1000

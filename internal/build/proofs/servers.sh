@@ -4,5 +4,5 @@
 # seconds need an idle machine.
 set -euo pipefail
 PATH=$PATH:/usr/sbin
-go test ./cmd/muster -run='^TestServers_' -count=1 -v -timeout=1h -parallel=1 -servers.whole
+go test ./internal/test/e2e -run='^TestServers_' -count=1 -v -timeout=1h -parallel=1 -servers.whole
 go test ./server -run='^TestSeveralFeeds_MoveAFullStream$' -count=1 -v -feed.entries=10000

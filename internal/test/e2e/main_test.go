@@ -1,0 +1,74 @@
+package e2e_test
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/test/isolate"
+	"github.com/muster-cloud/muster/internal/test/program"
+)
+
+// tools returns the small programs that tests and scripts run. Each is this binary under another name.
+func tools() map[string]func() {
+	return map[string]func(){
+		"get":     get,
+		"graphql": postGraphQL,
+		"report":  runReport,
+		"serve":   runServe,
+		"sql":     runSQL,
+		"witness": runWitness,
+		"natsd":   runNATS,
+	}
+}
+
+func TestMain(m *testing.M) {
+	if tool, found := tools()[filepath.Base(os.Args[0])]; found {
+		tool()
+		return
+	}
+	flag.Bool(wholeApps, false, "make 20 updates under 100,000 requests in the tests of apps")
+	flag.Bool(idleMachine, false, "the machine does nothing else: hold tests to their limits in seconds")
+	flag.Duration(connectionsPause, 10*time.Second, "how long TestConnections pauses")
+	flag.String("screenshots", "", "a folder to which the tests of the console write screenshots")
+	firewallFlags()
+	if _, err := program.Path(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(isolate.Run(m, isolate.Options{Around: runInOwnHome, HostNetwork: downloadingTests()}))
+}
+
+// runInOwnHome runs a test with new directories for everything that commands store and look up on a machine.
+func runInOwnHome(run func() int) int {
+	dir, err := os.MkdirTemp("", "muster-home-")
+	if err == nil {
+		defer os.RemoveAll(dir)
+		err = setUpHome(dir)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return run()
+}
+
+func setUpHome(dir string) error {
+	self, err := os.Executable()
+	bin := filepath.Join(dir, "bin")
+	problems := []error{err, os.Mkdir(bin, 0o755)}
+	for name := range tools() {
+		problems = append(problems, os.Symlink(self, filepath.Join(bin, name)))
+	}
+	for name, value := range homeIn(dir) {
+		problems = append(problems, os.Mkdir(value, 0o700), os.Setenv(name, value))
+	}
+	path := filepath.Dir(os.Getenv(program.Variable)) + ":" + bin + ":" + os.Getenv("PATH") + ":/usr/sbin"
+	problems = append(problems, os.Setenv("PATH", path))
+	problems = append(problems, os.Setenv("MUSTER_DEFAULT_REGISTRY", "none")) // no test asks Docker Hub for an image
+	return errors.Join(problems...)
+}

@@ -1,0 +1,39 @@
+package e2e_test
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestPackages_RPM lists the files of the RPM packages. They are those of the Debian package, apart from a few places.
+func TestPackages_RPM(t *testing.T) {
+	for _, arch := range []string{"x86_64", "aarch64"} {
+		path := filepath.Join("../../../bin/test-packages/0.0.2", "muster-0.0.2-1."+arch+".rpm")
+		files := strings.Fields(command(t, "rpm", "--query", "--list", "--package", path))
+		for _, want := range []string{
+			"/usr/bin/muster", "/usr/lib/systemd/system/muster-server.service", "/usr/lib/systemd/system/muster-agent.service",
+			"/usr/share/man/man1/muster.1.gz", "/usr/share/zsh/site-functions/_muster", "/usr/share/licenses/muster/LICENSE",
+		} {
+			if !slices.Contains(files, want) {
+				t.Errorf("%s has no %s", path, want)
+			}
+		}
+		settings := strings.Fields(command(t, "rpm", "--query", "--configfiles", "--package", path))
+		if want := []string{"/etc/default/muster-agent", "/etc/default/muster-server"}; !slices.Equal(settings, want) {
+			t.Errorf("the configuration files of %s are %q, want %q", path, settings, want)
+		}
+	}
+}
+
+// TestPackages_ARM runs the program of the arm64 package, with the C library of Debian's cross compiler.
+func TestPackages_ARM(t *testing.T) {
+	dir := t.TempDir()
+	command(t, "dpkg-deb", "--extract", "../../../bin/test-packages/0.0.2/muster_0.0.2_arm64.deb", dir)
+	program := filepath.Join(dir, "usr/bin/muster")
+	out := command(t, "qemu-aarch64-static", "-L", "/usr/aarch64-linux-gnu", program, "version")
+	if !strings.HasPrefix(out, "muster ") || !strings.Contains(out, "linux/arm64") {
+		t.Errorf("it prints %q", out)
+	}
+}

@@ -1,0 +1,186 @@
+package e2e_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/testhost"
+)
+
+// packaged is a host on which docs/install.md is followed. Its commands run in /opt/packages.
+type packaged struct {
+	*testhost.Host
+	page map[string][]string // the blocks of commands in each section, by its heading
+}
+
+var shellBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```")
+
+// readPage returns the commands of each section of docs/install.md.
+func readPage(t *testing.T) map[string][]string {
+	t.Helper()
+	text, err := os.ReadFile("../../../docs/install.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	commands := map[string][]string{}
+	for part := range strings.SplitSeq("\n"+string(text), "\n## ") {
+		heading, body, _ := strings.Cut(part, "\n")
+		for _, block := range shellBlock.FindAllStringSubmatch(body, -1) {
+			commands[heading] = append(commands[heading], block[1])
+		}
+	}
+	return commands
+}
+
+// bootPackaged boots a host with apt that has the packages of a directory, and more programs. It is a fresh
+// Debian of the given release, or else made of this machine's packages.
+func bootPackaged(t *testing.T, release, packages string, programs ...string) packaged {
+	t.Helper()
+	h := testhost.Boot(t, testhost.Options{
+		Release:  release,
+		Binds:    map[string]string{"/opt/built": packages},
+		Packages: append(programs, "apt", "dpkg", "diffutils", "tar", "e2fsprogs", "curl"),
+	})
+	// Roots of instances are overlays, which cannot be on the host's own root: that is one too.
+	h.Run(t, "sh", "-ec", `mkdir -p /var/lib/muster /var/tmp/muster /opt/packages /etc/apt/apt.conf.d
+		mount --bind /var/tmp/muster /var/lib/muster
+		echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes`)
+	return packaged{h, readPage(t)}
+}
+
+// follow runs a block of commands of a section, with its placeholders replaced, and returns their output.
+func (h packaged) follow(t *testing.T, heading string, block int, replace ...string) string {
+	t.Helper()
+	blocks := h.page[heading]
+	if block >= len(blocks) {
+		t.Fatalf("under %q, docs/install.md has %d blocks of commands", heading, len(blocks))
+	}
+	commands := strings.NewReplacer(replace...).Replace(blocks[block])
+	out, err := h.Try(t.Context(), "sh", "-exc", "cd /opt/packages\n"+commands)
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", heading, err, out)
+	}
+	return out
+}
+
+// offer puts the packages of one version into the directory in which the commands run.
+func (h packaged) offer(t *testing.T, version string) {
+	t.Helper()
+	h.Run(t, "sh", "-ec", "rm -f /opt/packages/*; cp /opt/built/"+version+"/*.deb /opt/packages")
+}
+
+// connect connects two hosts by a cable of their own.
+func connect(t *testing.T, a, b packaged) {
+	t.Helper()
+	command(t, "nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", a.PID()), "ip", "link", "add", "lan", "type", "veth",
+		"peer", "name", "lan", "netns", fmt.Sprint(b.PID()))
+	for address, h := range map[string]packaged{"10.0.0.1/24": a, "10.0.0.2/24": b} {
+		h.Run(t, "sh", "-ec", "ip address add "+address+" dev lan; ip link set lan up")
+	}
+}
+
+// within waits up to two minutes, because the machine may be slow.
+func within(t *testing.T, what string, ok func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); !ok(); time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("not within two minutes: %s", what)
+		}
+	}
+}
+
+// TestPackages_Debian installs, uses, upgrades and removes the package by the commands in docs/install.md. A second
+// host joins the first.
+func TestPackages_Debian(t *testing.T) {
+	for _, release := range []string{"bookworm", "trixie"} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			followInstallPage(t, release)
+		})
+	}
+}
+
+func followInstallPage(t *testing.T, release string) {
+	packages, err := filepath.Abs("../../../bin/test-packages")
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, second := bootPackaged(t, release, packages), bootPackaged(t, release, packages)
+	first.Run(t, "grep", "-x", "VERSION_CODENAME="+release, "/etc/os-release")
+	connect(t, first, second)
+	for _, h := range []packaged{first, second} {
+		h.offer(t, "0.0.1")
+		h.follow(t, "Install the package", 0)
+	}
+	out, _ := first.Try(t.Context(), "systemctl", "is-active", "muster-server", "muster-agent")
+	if out != "inactive\ninactive\n" {
+		t.Errorf("after the installation the units are %q", out)
+	}
+	first.follow(t, "Start a server", 0)
+	first.follow(t, "Start an agent", 0)
+	if out := first.follow(t, "Start an agent", 1); !strings.HasSuffix(out, "\nhello\n") {
+		t.Errorf("the first service answers %q", out)
+	}
+
+	token := regexp.MustCompile(`muster-join_\S+@\S+`).FindString(first.follow(t, "Join other machines", 0))
+	second.follow(t, "Join other machines", 1, "TOKEN@HOST", token)
+	first.awaitUse(t, second)
+
+	first.upgrade(t)
+	first.awaitUse(t, second)
+
+	first.follow(t, "Remove", 0)
+	first.Run(t, "sh", "-exc", "test ! -e /usr/bin/muster; test -s /var/lib/muster-server/muster.db")
+	first.follow(t, "Install the package", 0)
+	first.follow(t, "Start a server", 0)
+	first.follow(t, "Start an agent", 0, "muster image build-minimal\n", "") // it is still there
+	first.awaitUse(t, second)
+
+	first.purge(t)
+}
+
+// upgrade installs the next version, which restarts the server and keeps its settings.
+func (h packaged) upgrade(t *testing.T) {
+	t.Helper()
+	h.offer(t, "0.0.2")
+	server := h.Run(t, "systemctl", "show", "--value", "--property=MainPID", "muster-server")
+	h.follow(t, "Upgrade", 0)
+	if h.Run(t, "systemctl", "show", "--value", "--property=MainPID", "muster-server") == server {
+		t.Error("the server was not restarted by the upgrade")
+	}
+	settings := h.Run(t, "cat", "/etc/default/muster-server")
+	if !strings.Contains(settings, "\nMUSTER_LISTEN=10.0.0.1:9000\n") {
+		t.Errorf("after the upgrade the server's settings are %q", settings)
+	}
+}
+
+// purge deletes everything of the package, and nothing of another agent on the same host.
+func (h packaged) purge(t *testing.T) {
+	t.Helper()
+	h.Run(t, "sh", "-exc", `systemd-run --quiet --slice=muster.slice --unit=muster-other-i-1-1 sleep infinity
+		nft add table ip muster-mb0123456789ab`)
+	h.Run(t, "apt-get", "purge", "muster")
+	h.Run(t, "sh", "-exc", `test ! -e /var/lib/muster-server; test ! -e /etc/default/muster-agent
+		test -z "$(ls -A /var/lib/muster)"
+		test "$(nft list tables)" = 'table ip muster-mb0123456789ab'
+		systemctl is-active muster-other-i-1-1
+		test "$(systemctl --no-legend list-units 'muster-*.service' | wc -l)" = 1`)
+}
+
+// awaitUse waits until both nodes are HEALTHY, and the service of the first host answers the second.
+func (h packaged) awaitUse(t *testing.T, second packaged) {
+	t.Helper()
+	within(t, "both nodes are HEALTHY", func() bool {
+		out, err := h.Try(t.Context(), "muster", "node", "list")
+		return err == nil && strings.Count(out, " HEALTHY ") == 2
+	})
+	within(t, "the service answers the other host", func() bool {
+		out, err := second.Try(t.Context(), "curl", "-s", "http://10.0.0.1:30080/")
+		return err == nil && out == "hello\n"
+	})
+}

@@ -1,0 +1,162 @@
+package isolate
+
+import (
+	"bytes"
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+// Options configures Run. The lists have names of top-level tests.
+type Options struct {
+	Parallel    int      // tests at once unless -parallel is given; default: three for each processor
+	First       []string // long tests, which start before the others
+	Alone       []string // tests that run after all others, one at a time
+	HostNetwork []string // tests that stay in the machine's network, because they download packages
+	// Around is called in each test's process, and calls run between its set-up and its clean-up. It may be nil.
+	Around func(run func() int) int
+}
+
+// Run replaces m.Run in TestMain, and returns the exit code.
+func Run(m *testing.M, o Options) int {
+	flag.Parse()
+	if flagText("test.list") != "" {
+		return m.Run()
+	}
+	if os.Getenv(childVariable) != "" {
+		return runAsChild(m, o)
+	}
+	if flagText("test.bench") != "" {
+		return runBenchmarks()
+	}
+	names, err := selectTests(o.First)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "list the tests:", err)
+		return 1
+	}
+	if len(names) == 0 {
+		return m.Run() // prints that nothing matches
+	}
+	isAlone := func(name string) bool { return slices.Contains(o.Alone, name) }
+	r := &run{o: o}
+	r.runTests(slices.DeleteFunc(slices.Clone(names), isAlone), parallelism(o))
+	r.runTests(slices.DeleteFunc(names, func(name string) bool { return !isAlone(name) }), 1)
+	if r.failed.Load() {
+		fmt.Println(frame() + "FAIL")
+		return 1
+	}
+	fmt.Println(frame() + "PASS")
+	return 0
+}
+
+func flagText(name string) string { return flag.Lookup(name).Value.String() }
+
+// frame returns the prefix by which go test -json recognises the lines of the testing package.
+func frame() string {
+	if flagText("test.v") == "test2json" {
+		return "\x16"
+	}
+	return ""
+}
+
+func parallelism(o Options) int {
+	n := cmp.Or(o.Parallel, 3*runtime.GOMAXPROCS(0))
+	flag.Visit(func(f *flag.Flag) {
+		if f.Name == "test.parallel" {
+			n, _ = strconv.Atoi(f.Value.String())
+		}
+	})
+	return max(n, 1)
+}
+
+// selectTests returns the tests that -run and -skip select, in the order in which they start.
+func selectTests(first []string) ([]string, error) {
+	top, _, _ := strings.Cut(flagText("test.run"), "/")
+	out, err := self("-test.list=" + cmp.Or(top, ".")).Output()
+	if err != nil {
+		return nil, err
+	}
+	skip, err := regexp.Compile(cmp.Or(flagText("test.skip"), "^$"))
+	if err != nil {
+		return nil, err
+	}
+	names := slices.DeleteFunc(strings.Fields(string(out)), func(name string) bool {
+		return strings.HasPrefix(name, "Benchmark") || skip.MatchString(name)
+	})
+	rank := func(name string) int {
+		if i := slices.Index(first, name); i >= 0 {
+			return i
+		}
+		return len(first)
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return rank(a) - rank(b) })
+	return names, nil
+}
+
+// run is the state of the parent process.
+type run struct {
+	o      Options
+	failed atomic.Bool
+	output sync.Mutex
+}
+
+func (r *run) runTests(names []string, parallel int) {
+	slots := make(chan struct{}, parallel)
+	var all sync.WaitGroup
+	for _, name := range names {
+		slots <- struct{}{}
+		if r.failed.Load() && flagText("test.failfast") == "true" {
+			break
+		}
+		all.Go(func() {
+			r.runTest(name)
+			<-slots
+		})
+	}
+	all.Wait()
+}
+
+// verdict matches the last line of a test process.
+var verdict = regexp.MustCompile(`(?m)^\x16?(PASS|FAIL)\n`)
+
+func (r *run) runTest(name string) {
+	pattern := "^" + name + "$"
+	if _, subtests, found := strings.Cut(flagText("test.run"), "/"); found {
+		pattern += "/" + subtests
+	}
+	cmd := child(slices.Contains(r.o.HostNetwork, name), "-test.run="+pattern)
+	out, err := outputOf(cmd)
+	out = verdict.ReplaceAll(out, nil)
+	if err != nil {
+		r.failed.Store(true)
+		if !bytes.Contains(out, []byte("--- FAIL: "+name+" ")) { // it crashed or timed out
+			out = fmt.Appendf(out, "%v\n%s--- FAIL: %s (0.00s)\n", err, frame(), name)
+		}
+	} else if flagText("test.v") != "false" {
+		used := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+		out = fmt.Appendf(out, "%s used %.1f CPU seconds\n", name, used.Seconds())
+	}
+	r.output.Lock()
+	defer r.output.Unlock()
+	_, _ = os.Stdout.Write(out)
+}
+
+func runBenchmarks() int {
+	cmd := child(false)
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
+	if err := cmd.Run(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return 0
+}

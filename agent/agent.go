@@ -62,6 +62,10 @@ type Options struct {
 	Random        func() float64  // 0 to 1, varies intervals and pauses; safe for concurrent use; default math/rand/v2
 	Logger        *slog.Logger    // default none
 
+	// AlternatePort is the port to which the agent moves when a service is to be published at the port on which it
+	// listens. Later starts with this option listen there too. Default none: the service is refused.
+	AlternatePort int
+
 	hostname string
 }
 
@@ -74,8 +78,9 @@ type Agent struct {
 	services *deploy.Manager
 	sessions sync.WaitGroup // running commands
 
-	port  port      // for nudges; used only by Run and the goroutine that sends heartbeats
-	ports chan port // to serve, one after the other
+	portMu sync.Mutex // guards port; taken before mu
+	port   port       // for nudges
+	ports  chan port  // to serve, one after the other
 
 	mu    sync.Mutex
 	state state

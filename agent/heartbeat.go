@@ -65,9 +65,9 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 		Incarnation: is.Incarnation, Version: a.o.Version, BootID: a.o.BootID,
 		Images: report.Images, Volumes: report.Volumes, HostPaths: a.hostPaths(), DiskLimits: diskLimits,
 		Epoch: report.Epoch, AppliedRevision: report.AppliedRevision, Instances: report.Instances,
-		Features: a.features(),
 	}
 	a.mu.Unlock()
+	input.Features = a.features()
 	if is.UID != "" {
 		input.UID = &is.UID
 	}
@@ -81,7 +81,8 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 	a.remember(answer.Node.UID, answer.Server.ClusterUID, answer.Server.Epoch)
 	report.UID, report.Incarnation = answer.Node.UID, is.Incarnation
 	a.mu.Lock()
-	a.state.registered, a.state.otherCluster = true, false
+	a.state.registered = input.Port == a.state.port // if the agent has moved meanwhile, it registers again
+	a.state.otherCluster = false
 	a.state.accepted, a.state.taken = report, 0
 	a.setIntervalLocked(answer.Server.HeartbeatInterval)
 	a.mu.Unlock()

@@ -31,6 +31,8 @@ type identity struct {
 	// Former are the disks of machines from before the node joined again. The registry must not mistake these machines
 	// for its own assignments to this node.
 	Former []string `json:"former,omitempty"`
+	// Port is the port to which the agent has moved, because a service asked for its first one.
+	Port int `json:"port,omitempty"`
 }
 
 // become makes this the identity of a node that joined as uid. Existing machines stay, but belong to another node.

@@ -25,6 +25,7 @@ func (a *Agent) openPort(ctx context.Context) error {
 	if a.o.Locate != nil {
 		p.address = a.o.Locate(ctx)
 	}
+	p.address = withPort(p.address, a.movedPort())
 	if p.listener == nil {
 		var err error
 		if p.listener, err = listen(ctx, p.address); err != nil {
@@ -77,8 +78,11 @@ func (a *Agent) relocate(ctx context.Context) bool {
 	if a.o.Locate == nil {
 		return false
 	}
+	located := a.o.Locate(ctx)
+	a.portMu.Lock()
+	defer a.portMu.Unlock()
 	before := a.port
-	next := port{address: a.o.Locate(ctx)}
+	next := port{address: withPort(located, a.movedPort())}
 	next.secure = a.o.Credentials.Secure() // Locate may have changed it
 	if next.address == before.address && next.secure == before.secure {
 		return false

@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/agentport"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -65,6 +66,10 @@ func (a *Agent) attendOnce(ctx context.Context, registry Requests, logs driver.L
 	a.state.hangUp = hangUp
 	a.mu.Unlock()
 	err := registry.AgentRequests(connected, is.UID, is.Incarnation, func(request muster.AgentRequest) {
+		if request.ID == agentport.NudgeID {
+			a.fetchDue.raise()
+			return
+		}
 		work.Go(func() error {
 			answer := a.answerTo(ctx, logs, request)
 			answer.UID, answer.Incarnation, answer.ID = is.UID, is.Incarnation, request.ID

@@ -18,6 +18,9 @@ func (a *Agent) deployment() deploy.Options {
 	if o.Uploads == nil {
 		o.Uploads, _ = a.o.Registry.(artifact.Uploads)
 	}
+	if o.Ports != nil {
+		o.Ports = vacatingPorts{o.Ports, a}
+	}
 	return o
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/agentport"
 	"github.com/muster-cloud/muster/internal/restic"
 )
 
@@ -31,6 +32,9 @@ func (a *Agent) features() []string {
 	features := muster.Features()
 	if _, ok := a.o.Driver.(volumeHost); ok && restic.Installed() {
 		features = append(features, muster.FeatureRestic)
+	}
+	if a.movedPort() != 0 {
+		features = append(features, agentport.Moved)
 	}
 	return features
 }

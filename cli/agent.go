@@ -22,6 +22,7 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/agentport"
 	"github.com/muster-cloud/muster/internal/units"
 )
 
@@ -31,7 +32,10 @@ continue to run when the agent stops, and the next agent takes them over.
 
 A new machine joins with a token: run muster token create with an ADMIN key, then muster
 agent --join TOKEN@HOST on the new machine. The agent saves its credentials in
---state-dir, so later starts need only muster agent.`
+--state-dir, so later starts need only muster agent.
+
+When an app or a service is published at port 8080, the agent moves from there to port
+7380 and stays there. With --listen or --advertise-port, it keeps its port.`
 
 type agentFlags struct {
 	id, listen, advertise, stateDir, cgroupPrefix string
@@ -147,10 +151,19 @@ func launcherFlags(f *pflag.FlagSet, flags *agentFlags) {
 
 // address returns the address on which the agent listens, or last tried to.
 func (f *agentFlags) address() string {
+	address := f.listen
 	if f.locator != nil {
-		return f.locator.last
+		address = f.locator.last
 	}
-	return f.listen
+	if f.keepsPort() {
+		return address
+	}
+	return agent.ListenAddress(f.stateDir, address)
+}
+
+// keepsPort reports whether the operator has chosen the agent's port. The agent then never gives it to a workload.
+func (f *agentFlags) keepsPort() bool {
+	return f.listenGiven || f.advertisePort != 0
 }
 
 // portInUse adds the flag for another address if err says that the agent's port is in use.
@@ -190,6 +203,9 @@ func (f *agentFlags) run(ctx context.Context, api *client.Client, log *slog.Logg
 		}
 		if f.locator != nil {
 			o.Locate = f.locator.locate
+		}
+		if !f.keepsPort() {
+			o.AlternatePort = agentport.Alternate
 		}
 		one, err := agent.New(o)
 		if err != nil {

@@ -100,6 +100,9 @@ func (a *app) doctor(command *cobra.Command, d doctorFlags) (err error) {
 			return fmt.Errorf("read the hostname: %w; give the node's name with --id", err)
 		}
 	}
+	if !command.Flags().Changed("listen") {
+		d.listen = agent.ListenAddress(d.stateDir, d.listen)
+	}
 	facts, err := doctor.Gather(ctx, doctor.Options{
 		Machines: nspawn.Options{StateDir: d.stateDir, CgroupPrefix: d.cgroupPrefix, Launcher: nspawn.Launcher(d.launcher), ResolvConf: d.resolvConf},
 		AtWork:   agent.AtWork(d.stateDir), Listen: d.listen, Node: d.id, Network: d.network, Client: c,

@@ -2,9 +2,11 @@ package registry
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/agentport"
 )
 
 // agentRequests forwards requests of the server to agents. Each agent opens a connection and waits on it for requests.
@@ -18,6 +20,7 @@ type agentRequests struct {
 type connectedAgent struct {
 	incarnation int64
 	requests    chan *muster.AgentRequest
+	nudged      chan struct{} // holds at most one nudge
 	gone        chan struct{} // closed when the connection ends
 	waiting     map[int64]chan<- *muster.AgentAnswerInput
 }
@@ -25,8 +28,11 @@ type connectedAgent struct {
 // connect adds the connection of an agent and ends the earlier one of the same node.
 func (d *agentRequests) connect(uid muster.NodeUID, incarnation int64) *connectedAgent {
 	v := &connectedAgent{
-		incarnation: incarnation, requests: make(chan *muster.AgentRequest), gone: make(chan struct{}),
-		waiting: map[int64]chan<- *muster.AgentAnswerInput{},
+		incarnation: incarnation,
+		requests:    make(chan *muster.AgentRequest),
+		nudged:      make(chan struct{}, 1),
+		gone:        make(chan struct{}),
+		waiting:     map[int64]chan<- *muster.AgentAnswerInput{},
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -54,6 +60,23 @@ func (d *agentRequests) agent(uid muster.NodeUID) *connectedAgent {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.agents[uid]
+}
+
+// nudgeIfMoved nudges an agent that has left its default port, and reports whether it did. The agent must be
+// connected.
+func (d *agentRequests) nudgeIfMoved(n *muster.Node) bool {
+	if !slices.Contains(n.Features, agentport.Moved) {
+		return false
+	}
+	v := d.agent(n.UID)
+	if v == nil {
+		return false
+	}
+	select {
+	case v.nudged <- struct{}{}:
+	default:
+	}
+	return true
 }
 
 // ask sends a request to the agent of a node and waits for the answer. It returns nil when the agent is not connected
@@ -108,13 +131,19 @@ func (d *agentRequests) answer(in *muster.AgentAnswerInput) bool {
 // or with CONFLICT when a newer connection of the node replaces this one. UNKNOWN_NODE: the agent must register again;
 // SUPERSEDED: it must stop.
 func (r *Registry) AgentRequests(ctx context.Context, uid muster.NodeUID, incarnation int64, yield func(*muster.AgentRequest) error) error {
-	if _, err := r.speaker(ctx, r.View(), uid, incarnation); err != nil {
+	node, err := r.speaker(ctx, r.View(), uid, incarnation)
+	if err != nil {
 		return err
 	}
 	v := r.agentRequests.connect(uid, incarnation)
 	defer r.agentRequests.disconnect(uid, v)
+	r.agentRequests.nudgeIfMoved(node) // for changes while it was not connected
 	for {
 		select {
+		case <-v.nudged:
+			if err := yield(&muster.AgentRequest{ID: agentport.NudgeID}); err != nil {
+				return err
+			}
 		case request := <-v.requests:
 			if err := yield(request); err != nil {
 				return err

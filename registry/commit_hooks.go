@@ -61,7 +61,7 @@ func (h commitHooks) Committed(b *state.Batch) {
 	v := r.View()
 	for uid, n := range b.Nudges {
 		node := v.NodeByUID(uid)
-		if node == nil || !node.Live() {
+		if node == nil || !node.Live() || r.agentRequests.nudgeIfMoved(node) {
 			continue
 		}
 		n.UID, n.Secure = uid, node.Secure

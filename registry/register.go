@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/agentport"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -247,6 +248,9 @@ func (r *Registry) checkIdentity(ctx context.Context, in *muster.RegisterNodeInp
 	}
 	if n == nil || !n.Live() || n.Addr == in.Addr && n.Port == in.Port {
 		return nil
+	}
+	if n.Addr == in.Addr && n.Incarnation == in.Incarnation && slices.Contains(in.Features, agentport.Moved) {
+		return nil // a workload has the old port now
 	}
 	if last := r.beats.seen(n.UID); last.IsZero() || time.Since(last) > r.opts.Liveness.Interval*3/2 {
 		return nil

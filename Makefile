@@ -6,6 +6,12 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 
 BIN := bin/muster
+# The set of tests: quick, ci or all. See internal/test/runner/rules.go.
+TIER := quick
+# Without paths in the build, all clones and copies of the tree share one build cache.
+export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -trimpath
+# Tests and checks are limited by processor time, so they trade memory for fewer garbage collections.
+test check: export GOGC ?= 400
 # The commit is in the binary wherever git can tell it.
 VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 # Where goroutines matter; real instances are slow under the race detector and
@@ -13,13 +19,14 @@ VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 RACE := ./agent/artifact ./agent/check ./agent/deploy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... \
 	./internal/simulation ./registration ./registry/... ./server
 
-.PHONY: help setup run build install package man test test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench bench-peers bench-growth lint generate check compat clean
+.PHONY: help setup run build install package man test test-all test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench bench-peers bench-growth lint generate check compat clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-setup: ## get this machine ready for everything below: as root install, else say what to install
-	@internal/build/setup.sh test
+setup: ## get this machine ready for the tests of TIER: as root install, else say what to install
+	@internal/build/setup.sh $(TIER)
+	@[ $(TIER) = quick ] || internal/build/console-check.sh --install
 
 run: ## build, start a one-machine cluster with an instance and an app; stays until Ctrl-C
 	@internal/build/setup.sh run
@@ -48,51 +55,50 @@ man: ## write the manual pages to bin/man1
 	@$(MAKE) --no-print-directory build
 	@$(BIN) man bin/man1
 
-test: ## run all tests that this machine can run; those that it can't are named
-	@internal/build/setup.sh test
-	@internal/build/test.sh
+test: setup ## run the tests, and name those that are left out: 5 minutes; TIER=ci adds the end-to-end scenarios
+	@go run ./internal/test/runner $(TIER)
+
+test-all: ## run every test with its full load, the race detector and cgroup v2: as root
+	@$(MAKE) --no-print-directory --keep-going --jobs=1 check test race test-v2 TIER=all
 
 test-v2: ## run the tests of instances on pure cgroup v2, in a virtual machine: minutes, as root
-	@internal/build/setup.sh test
+	@internal/build/setup.sh run
 	@internal/build/v2/run.sh
 
-test-upgrade: ## upgrade a running cluster of the last release in place, agents first and server first: 3 minutes, as root
-	@internal/build/setup.sh test
-	@internal/build/upgrade.sh
+E2E := go test -count=1 -timeout=30m ./internal/test/e2e
+
+test-upgrade: ## upgrade running clusters of both releases in place, agents first and server first: as root
+	@internal/build/setup.sh ci
+	TEST_LOAD=full $(E2E) -run='^TestUpgrade'
 
 test-packages: ## install the program in the ways that docs/install.md describes: as root
-	@internal/build/setup.sh test
-	@internal/build/setup.sh package mmdebstrap openssh-server qemu-user-static rpm sudo
-	@$(MAKE) --no-print-directory $(BIN)
-	@ARCH=amd64 VERSION=0.0.1 OUT=bin/test-packages/0.0.1 internal/build/package.sh
-	@VERSION=0.0.2 OUT=bin/test-packages/0.0.2 internal/build/package.sh
-	go test -count=1 -timeout=30m -run='^TestPackages_' ./internal/test/e2e
+	@internal/build/setup.sh all
+	$(E2E) -run='^TestPackages_'
 
 test-images: ## build, pull and run OCI images with a real builder and registry: as root
-	@internal/build/setup.sh images
-	go test -count=1 -timeout=30m -run='^TestOCI_' ./internal/test/e2e
+	@internal/build/setup.sh ci
+	$(E2E) -run='^TestOCI_'
 
 test-console: ## use the console in a real browser, against real instances: as root
-	@internal/build/setup.sh images
-	@internal/build/setup.sh generate
-	@internal/build/console-check.sh --install
-	go test -count=1 -timeout=30m -run='^TestConsole_' ./internal/test/e2e
+	@$(MAKE) --no-print-directory setup TIER=ci
+	$(E2E) -run='^TestConsole_'
 
 proof: ## run the long proofs, or one of them with ONLY=NAME: minutes to hours, as root
-	@internal/build/setup.sh test
-	@internal/build/proof.sh $(ONLY)
+	@internal/build/setup.sh ci
+	@TEST_LOAD=full internal/build/proof.sh $(ONLY)
 
 race: ## run the tests where goroutines matter under the race detector
-	@internal/build/setup.sh test
+	@internal/build/setup.sh ci
 	go test -race -timeout=15m $(RACE)
-	go test -race -timeout=15m -run='^Test(Watch|Server)_' ./internal/test/e2e
+	go build -race -o bin/race/muster ./cmd/muster
+	TEST_PROGRAM=$(CURDIR)/bin/race/muster GORACE=halt_on_error=1 go test -race -count=1 -timeout=15m -run='^Test(Watch|Server)_' ./internal/test/e2e
 
 fuzz: ## run each fuzz target for FUZZTIME (10s)
 	@internal/build/setup.sh run
 	@internal/build/fuzz.sh $(or $(FUZZTIME),10s)
 
 soak: ## the long version: each fuzz target for 1m, 1,000 seeds of the simulation, random properties, the race tests 10 times
-	@internal/build/setup.sh test
+	@internal/build/setup.sh ci
 	@internal/build/fuzz.sh $(or $(FUZZTIME),60s)
 	go test ./internal/simulation -run='TestSimulation$$' -timeout=3h -simulation.seeds=$(or $(SEEDS),1000)
 	RAPID_CHECKS=5000 go test -count=1 -timeout=3h $$(git grep -l '"pgregory.net/rapid"' '*_test.go' | xargs dirname | sort -u | sed 's|^|./|')
@@ -123,8 +129,8 @@ generate: ## write the generated code anew: gqlgen, genqlient, muster-init, the 
 	@internal/build/setup.sh generate
 	@internal/build/generated.sh
 
-check: ## what CI asks before the tests: generated code is current, lint, the checks of the console, and compat
-	@internal/build/setup.sh test
+check: ## what CI asks beside the tests: generated code is current, lint, the checks of the console, and compat
+	@internal/build/setup.sh generate
 	@$(MAKE) --no-print-directory --jobs=2 --output-sync check-generated check-console
 	@$(MAKE) --no-print-directory --jobs=2 --output-sync lint compat # compat mostly waits
 

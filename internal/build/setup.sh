@@ -1,24 +1,24 @@
 #!/usr/bin/env bash
-# Gets a Debian machine ready: for `run` (build and run), for `package` (build packages for
-# amd64 and arm64), for `test` (all of the checks and tests, which includes what `run` needs),
-# for `generate` (the same and the code generators), or for `images` (the tests of OCI images).
+# Gets a Debian machine ready: for `run` (build and run), `package` (build packages for amd64 and arm64), `generate`
+# (the code generators and checks), or a tier of the tests: `quick`, `ci` or `all`.
 #
-#   internal/build/setup.sh run|package|test|generate|images [PACKAGE...]
+#   internal/build/setup.sh run|package|generate|quick|ci|all [PACKAGE...]
 #
 # As root it installs the packages that are missing. Otherwise it says which
 # those are and what is left out without them, and fails only when nothing can
 # be built at all.
 set -euo pipefail
 
-want=${1:?say what for: run, package, test, generate or images}
+want=${1:?say what for: run, package, generate, quick, ci or all}
 shift
 
 # What a build cannot do without; what an instance needs on its node; what only
 # the tests need.
 build_packages=(gcc libc6-dev)
 node_packages=(systemd-container busybox-static e2fsprogs iproute2 nftables util-linux procps)
-test_packages=(caddy chromium curl dbus haproxy nats-server nginx prometheus restic strace systemd-sysv)
-image_packages=(buildah curl dbus docker-registry musl-tools nginx postgresql redis-server restic skopeo systemd-sysv)
+quick_packages=(curl dbus postgresql restic systemd-sysv)
+ci_packages=(buildah caddy chromium docker-registry haproxy musl-tools nats-server nginx prometheus redis-server skopeo strace)
+all_packages=(mmdebstrap openssh-server qemu-user-static rpm sudo)
 
 installed() {
 	if command -v dpkg-query >/dev/null; then
@@ -186,26 +186,26 @@ cd "$(dirname "$0")/../.."
 needs_go
 packages=("${build_packages[@]}" "${node_packages[@]}" "$@")
 case $want in
-package)
+package | all)
 	case $(cd / && go env GOHOSTARCH) in
 	amd64) packages+=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross) ;;
 	arm64) packages+=(gcc-x86-64-linux-gnu libc6-dev-amd64-cross) ;;
 	esac
 	;;
-images) packages+=("${image_packages[@]}") ;;
-test | generate) packages+=("${test_packages[@]}") ;;
 esac
+[[ $want != @(quick|ci|all) ]] || packages+=("${quick_packages[@]}")
+[[ $want != @(ci|all) ]] || packages+=("${ci_packages[@]}")
+[ "$want" != all ] || packages+=("${all_packages[@]}")
 mapfile -t absent < <(missing "${packages[@]}")
-if [[ $want = @(test|generate) ]] && node_is_missing; then
+if [[ $want = @(generate|ci|all) ]] && node_is_missing; then
 	absent+=(nodejs)
 fi
-# Debian's npm needs 360 more packages, and no test needs npm.
-if [ "$want" = generate ] && ! command -v npm >/dev/null; then
+if [[ $want = @(generate|ci|all) ]] && ! command -v npm >/dev/null; then
 	absent+=(npm)
 fi
 if [ ${#absent[@]} -gt 0 ]; then
 	install_or_tell "${absent[@]}"
 fi
-if [[ $want = @(test|generate|images) ]]; then
+if [[ $want = @(ci|all) ]]; then
 	internal/build/conda.sh
 fi

@@ -77,7 +77,7 @@ func write(t *testing.T, path, text string) {
 }
 
 func TestSetup(t *testing.T) {
-	missing := "curl nodejs"
+	missing := "curl"
 	for name, c := range map[string]struct {
 		what  string
 		env   string
@@ -86,21 +86,22 @@ func TestSetup(t *testing.T) {
 		calls string // the packages that are installed
 	}{
 		"run needs nothing":   {what: "run"},
-		"test needs packages": {what: "test", says: []string{"installing 2 Debian packages"}, calls: missing},
-		"generate needs npm":  {what: "generate", calls: missing + " npm"},
-		"a user is told":      {what: "test", env: "ID=1000", says: []string{"sudo apt-get update", "-recommends " + missing}},
-		"an old Go":           {what: "test", env: "GO=1.19.8", fails: true, says: []string{"is Go 1.19.8", "https://go.dev/dl/"}},
+		"test needs packages": {what: "quick", says: []string{"installing 1 Debian packages"}, calls: missing},
+		"generate needs npm":  {what: "generate", calls: "nodejs npm"},
+		"ci needs both":       {what: "ci", calls: "curl nodejs npm"},
+		"a user is told":      {what: "quick", env: "ID=1000", says: []string{"sudo apt-get update", "-recommends " + missing}},
+		"an old Go":           {what: "quick", env: "GO=1.19.8", fails: true, says: []string{"is Go 1.19.8", "https://go.dev/dl/"}},
 		"Go gets a newer one": {what: "run", env: "GO=1.24.4"},
 		"another distribution": {
 			what: "run", env: notDebian, fails: true,
 			says: []string{"install your distribution's packages for these of Debian: gcc", "without a C compiler"},
 		},
 		"packages fail": {
-			what: "test", env: "BROKEN=1", fails: true, calls: missing,
+			what: "quick", env: "BROKEN=1", fails: true, calls: missing,
 			says: []string{"E: Unable to locate package curl\n", "all output is in bin/setup.log\n"},
 		},
 		"a terminal": {
-			what: "test", env: onTerminal, calls: missing,
+			what: "quick", env: onTerminal, calls: missing,
 			says: []string{"\r\x1b[Ksetup: 50 % downloaded\r\x1b[Ksetup: installed in "},
 		},
 	} {

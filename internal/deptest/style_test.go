@@ -103,7 +103,7 @@ func TestStyle_TestsDoNotSkip(t *testing.T) {
 		ast.Inspect(file, func(n ast.Node) bool {
 			call, ok := n.(*ast.SelectorExpr)
 			if ok && (call.Sel.Name == "Skip" || call.Sel.Name == "Skipf" || call.Sel.Name == "SkipNow") && isName(call.X, "t", "b", "f") {
-				t.Errorf("%s: a test never skips itself: internal/build/packages.sh names what a machine can't run", files.Position(n.Pos()))
+				t.Errorf("%s: a test never skips itself: internal/test/runner names what a machine can't run", files.Position(n.Pos()))
 			}
 			return true
 		})

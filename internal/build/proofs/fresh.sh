@@ -11,8 +11,8 @@ for release in ${RELEASES:-bookworm trixie}; do
 		for user in ${USERS:-root tester}; do
 			log=bin/fresh/$release-$init-$user.log began=$SECONDS status=0
 			internal/build/fresh/run.sh "$release" "$init" "$user" >"$log" 2>&1 </dev/null || status=$?
-			grep -E '^(test: left out|FAIL|--- FAIL)' "$log" || true
-			echo "$release, init $init, as $user: $(grep -c '^ok' "$log" || true) packages passed," \
+			grep -E '^(left out|failed|did not finish):' "$log" || true
+			echo "$release, init $init, as $user: $(grep -E '^[0-9]+ passed' "$log" || true)," \
 				"$((SECONDS - began)) s, exit $status; see $log"
 			[ $status -eq 0 ] || failed=1
 		done

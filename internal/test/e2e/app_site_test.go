@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -75,12 +72,7 @@ func (s *appSite) joined() *appSite {
 // first deploys the first release.
 func (s *appSite) first(args ...string) {
 	s.t.Helper()
-	program := filepath.Join(s.t.TempDir(), "slowapp")
-	build := exec.Command("go", "build", "-o", program, "-ldflags=-s -w", "./testdata/slowapp")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		s.t.Fatalf("build the program: %v: %s", err, out)
-	}
+	program := buildWorkload(s.t, "slowapp")
 	s.deploy(append([]string{
 		"--upload", program, "--cpus", "0.5", "--memory", "128M", "--port", "8080", "--stable-for", "1s",
 		"--check", "kind=http path=/health", "--env", "VERSION=1", "--env", "PASSWORD=" + appPassword,

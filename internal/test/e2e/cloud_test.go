@@ -8,11 +8,16 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
 // cloud is a real server and a real agent in a network namespace of their own,
@@ -21,6 +26,7 @@ type cloud struct {
 	t      *testing.T
 	netns  string // also the prefix of the cgroups
 	dir    string
+	api    *client.Client // for waits
 	server *exec.Cmd
 	agent  *exec.Cmd
 	log    *os.File
@@ -42,8 +48,7 @@ func newCloud(t *testing.T) *cloud {
 	command(t, "ip", "netns", "add", c.netns)
 	t.Cleanup(c.close)
 	command(t, "ip", "-n", c.netns, "link", "set", "lo", "up")
-	c.server = c.begin("server", "--data-dir", filepath.Join(c.dir, "server"))
-	c.until("the server is ready", func() bool { _, err := c.try("node", "list"); return err == nil })
+	c.startServer()
 	c.muster("image", "build-minimal", "--state-dir", filepath.Join(c.dir, "agent"))
 	c.startAgent()
 	return c
@@ -51,10 +56,14 @@ func newCloud(t *testing.T) *cloud {
 
 func (c *cloud) startAgent() {
 	c.t.Helper()
+	var before int64
+	if n, err := c.api.Node(c.t.Context(), "e2e"); err == nil {
+		before = n.Incarnation
+	}
 	c.agent = c.begin(append([]string{"agent", "--id", "e2e", "--state-dir", filepath.Join(c.dir, "agent"), "--cpus", "8", "--memory", "8192", "--cgroup-prefix", c.netns}, c.flags...)...)
 	c.until("the node is HEALTHY", func() bool {
-		out, err := c.try("node", "list")
-		return err == nil && strings.Contains(out, "HEALTHY")
+		n, err := c.api.Node(c.t.Context(), "e2e")
+		return err == nil && n.Status == muster.Healthy && n.Incarnation > before
 	})
 }
 
@@ -139,21 +148,34 @@ func (c *cloud) launchEnding(payload ...string) shown {
 	if err := json.Unmarshal([]byte(c.muster(args...)), &out); err != nil {
 		c.t.Fatal(err)
 	}
-	c.until(out.ID+" ends", func() bool {
-		out = c.show(out.ID)
-		return out.Status == "FAILED" || out.Status == "STOPPED"
-	})
-	return out
+	return c.awaitStatus(out.ID, muster.Failed, muster.Stopped)
 }
 
 func (c *cloud) until(what string, holds func() bool) {
 	c.t.Helper()
-	for deadline := time.Now().Add(3 * time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			log, _ := os.ReadFile(c.log.Name())
-			c.t.Fatalf("not within 3 minutes: %s; the log ends with\n%s", what, log[max(0, len(log)-4000):])
-		}
+	if !poll(holds) {
+		c.logEnd()
+		c.t.Fatalf("not within %s: %s", waitLimit, what)
 	}
+}
+
+func (c *cloud) startServer() {
+	c.t.Helper()
+	c.server = c.begin("server", "--data-dir", filepath.Join(c.dir, "server"))
+	if c.api == nil {
+		c.api = c.client()
+	}
+	c.until("the server is ready", func() bool { _, err := c.try("node", "list"); return err == nil })
+}
+
+// awaitStatus waits until an instance has one of some statuses, and returns it as the command line shows it.
+func (c *cloud) awaitStatus(id string, wanted ...muster.InstanceStatus) shown {
+	c.t.Helper()
+	c.until(fmt.Sprint(id, " is ", wanted), func() bool {
+		i, err := c.api.Instance(c.t.Context(), muster.InstanceID(id))
+		return err == nil && slices.Contains(wanted, i.Status)
+	})
+	return c.show(id)
 }
 
 func command(t testing.TB, name string, args ...string) string {
@@ -171,7 +193,9 @@ func (c *cloud) close() {
 		var all []shown
 		_ = json.Unmarshal([]byte(out), &all)
 		for _, i := range all {
-			_, _ = c.try("instance", "terminate", i.ID, "--wait", "--wait-timeout", "20s")
+			if i.Status != "TERMINATED" {
+				_, _ = c.try("instance", "terminate", i.ID, "--wait", "--wait-timeout", "20s")
+			}
 		}
 	}
 	for _, process := range []*exec.Cmd{c.agent, c.server} {
@@ -362,7 +386,8 @@ func (c *cloud) leaveNothing(t *testing.T) {
 		}
 	}
 	c.terminateAll()
-	const launches, callers = 50, 5
+	const callers = 5
+	launches := load.Size(10, 50)
 	var wait sync.WaitGroup
 	for range callers {
 		wait.Go(func() {

@@ -22,11 +22,11 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/internal/testport"
 )
 
 const (
-	crashKills    = 20
 	crashWriters  = 64
 	crashWatchers = 4
 	crashNodes    = 60
@@ -48,6 +48,7 @@ func TestServer_KilledWhileItWrites(t *testing.T) {
 	watched := s.watch(crashWatchers)
 	stopWriting := make(chan struct{})
 	acknowledged := s.write(stopWriting)
+	crashKills := load.Size(5, 20)
 	moments := rand.New(rand.NewPCG(crashSeed, crashSeed))
 	for range crashKills {
 		time.Sleep(time.Duration(20+moments.IntN(130)) * time.Millisecond) // the moment is what the test is about

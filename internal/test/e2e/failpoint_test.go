@@ -115,7 +115,7 @@ func (g *gate) wait(step failpoint.Step) held {
 	select {
 	case h := <-g.held:
 		return h
-	case <-time.After(20 * time.Second):
+	case <-time.After(waitLimit):
 		g.t.Fatalf("no process reached %s", step)
 		return held{}
 	}

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
 // proxy is a load balancer, and the file that is rendered for it.
@@ -162,7 +164,7 @@ func (p *proxies) ask(url string) (string, error) {
 }
 
 // requestPace is the minimum time between the requests of a caller, to limit the load on the machine.
-const requestPace = 4 * time.Millisecond
+var requestPace = load.Size(20*time.Millisecond, 4*time.Millisecond)
 
 // traffic sends requests one after the other from some callers to each load balancer, until it is told to stop, and
 // returns how many there were and what failed.

@@ -257,14 +257,11 @@ func (k *killer) order(trap string) *client.Instance {
 func (k *killer) running(trap string) *client.Instance {
 	k.t.Helper()
 	i := k.order(trap)
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		if now := k.must(k.api.Instance(k.t.Context(), i.ID)); now.Status == muster.Running {
-			return now
-		} else if time.Now().After(deadline) {
-			k.logEnd()
-			k.t.Fatalf("%s does not run, it is %s", i.ID, now.Status)
-		}
+	if !poll(func() bool { i = k.must(k.api.Instance(k.t.Context(), i.ID)); return i.Status == muster.Running }) {
+		k.logEnd()
+		k.t.Fatalf("%s does not run, it is %s", i.ID, i.Status)
 	}
+	return i
 }
 
 // converges waits until an instance is what is desired and has only what that needs, and then terminates it.
@@ -284,7 +281,7 @@ func diskOf(machine string) string { return machine[:strings.LastIndexByte(machi
 func (k *killer) comesTo(want desire, disk string) {
 	k.t.Helper()
 	var differs string
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(waitLimit); ; time.Sleep(25 * time.Millisecond) {
 		if n := k.payloads(); n > 1 {
 			k.t.Fatalf("%d payloads of %s run", n, want.id)
 		}
@@ -297,7 +294,7 @@ func (k *killer) comesTo(want desire, disk string) {
 		}
 		if time.Now().After(deadline) {
 			k.logEnd()
-			k.t.Fatalf("%s is not %s of generation %d with nothing else after 20 s: %s", want.id, want.status, want.generation, differs)
+			k.t.Fatalf("%s is not %s of generation %d with nothing else: %s", want.id, want.status, want.generation, differs)
 		}
 	}
 }

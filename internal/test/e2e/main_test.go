@@ -40,7 +40,15 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	os.Exit(isolate.Run(m, isolate.Options{Around: runInOwnHome, HostNetwork: downloadingTests()}))
+	os.Exit(isolate.Run(m, isolate.Options{Around: runInOwnHome, First: longTests(), HostNetwork: downloadingTests()}))
+}
+
+// longTests returns the tests that start first, so that none of them is left to run alone at the end.
+func longTests() []string {
+	return []string{
+		"TestKill_AtEachStep", "TestJourney", "TestKill_AtEachStepOfUnits", "TestLoss_ReplicasMove", "TestWeather",
+		"TestServers_LoseTheLeader", "TestApps_BehindLoadBalancers", "TestOCI_PostgreSQLIsRecovered", "TestServices",
+	}
 }
 
 // runInOwnHome runs a test with new directories for everything that commands store and look up on a machine.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
 // TestMany puts more on a node than it usually has.
@@ -122,9 +123,10 @@ func (c *cloud) anotherAgent(t *testing.T, api *client.Client) {
 	c.muster("instance", "terminate", i.ID, "--wait")
 }
 
-// gigabyteLog has a payload write 1 GB, and looks at what that takes of the disk meanwhile and afterwards.
+// gigabyteLog has a payload write up to 1 GB, and looks at what that takes of the disk meanwhile and afterwards.
 func (c *cloud) gigabyteLog(t *testing.T, _ *client.Client) {
-	i := c.launch("LARGE", "/bin/sh", "-c", "yes 0123456789abcde | head -c 1073741824; echo; echo the end; sleep 1000")
+	size := load.Size[int64](300<<20, 1<<30)
+	i := c.launch("LARGE", "/bin/sh", "-c", fmt.Sprintf("yes $(seq 1000) | head -c %d; echo; echo the end; sleep 1000", size))
 	log := filepath.Join(c.dir, "agent/machines", i.Machine, "console.log")
 	var peak int64
 	c.until("all of it is written", func() bool {
@@ -133,7 +135,7 @@ func (c *cloud) gigabyteLog(t *testing.T, _ *client.Client) {
 			t.Fatal(err)
 		}
 		peak = max(peak, info.Sys().(*syscall.Stat_t).Blocks*512)
-		return info.Size() > 1<<30
+		return info.Size() > size
 	})
 	t.Logf("the log took at most %d MB of the disk", peak>>20)
 	if peak > 256<<20 {

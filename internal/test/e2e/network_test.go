@@ -11,10 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -43,7 +40,6 @@ func newNetwork(t testing.TB, agents int) *network {
 	if os.Geteuid() != 0 {
 		t.Fatal("this test makes networks: run it as root")
 	}
-	sweepNetworks()
 	n := &network{t: t, id: fmt.Sprintf("%s%d-%08x", networkPrefix, os.Getpid(), rand.Uint32())} // tests may overlap
 	t.Cleanup(func() {
 		for _, path := range namespaces(n.id) {
@@ -66,22 +62,6 @@ func newNetwork(t testing.TB, agents int) *network {
 		command(t, "ip", "-n", host, "link", "set", "eth0", "up")
 	}
 	return n
-}
-
-// sweepNetworks removes what tests left that were killed.
-func sweepNetworks() {
-	for _, path := range namespaces(networkPrefix) {
-		pid, _, _ := strings.Cut(strings.TrimPrefix(filepath.Base(path), networkPrefix), "-")
-		if id, err := strconv.Atoi(pid); err == nil && errors.Is(syscall.Kill(id, 0), syscall.ESRCH) {
-			out, _ := exec.Command("ip", "netns", "pids", filepath.Base(path)).Output()
-			for _, word := range strings.Fields(string(out)) {
-				if of, err := strconv.Atoi(word); err == nil {
-					_ = syscall.Kill(of, syscall.SIGKILL)
-				}
-			}
-			_ = exec.Command("ip", "netns", "del", filepath.Base(path)).Run()
-		}
-	}
 }
 
 func namespaces(prefix string) []string {

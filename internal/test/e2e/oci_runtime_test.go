@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
 	"github.com/muster-cloud/muster/internal/testhost"
 )
@@ -123,7 +124,7 @@ func (h *harboured) processOne(t *testing.T) {
 
 	for want, script := range map[string]string{"exited with status 7": "exit 7", "killed by signal 9": "kill -9 $$"} {
 		i = h.begun("--type", "NANO", "--image", "shell", "--", "sh", "-c", "echo last words; "+script)
-		h.until("it ends", func() bool { i = h.show(i.ID); return i.Status == "FAILED" })
+		i = h.awaitStatus(i.ID, muster.Failed)
 		says(t, i.StatusReason+i.Output, want, "last words")
 		h.end(i.ID)
 	}

@@ -21,6 +21,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
 )
 
@@ -120,11 +121,6 @@ func killProcess(c *exec.Cmd) {
 	_ = c.Wait()
 }
 
-func (h *harboured) startServer() {
-	h.server = h.begin("server", "--data-dir", filepath.Join(h.dir, "server"))
-	h.until("the server is ready", func() bool { _, err := h.try("node", "list"); return err == nil })
-}
-
 // fed runs muster with a standard input, and returns all that it printed.
 func (h *harboured) fed(input string, args ...string) (string, error) {
 	process := h.inside(append([]string{"muster"}, args...)...)
@@ -198,7 +194,7 @@ func (h *harboured) deploy(name, image string, more ...string) deployed {
 func (h *harboured) remove(s deployed) {
 	h.t.Helper()
 	h.muster("service", "remove", s.ID, "--wait")
-	h.until("its instance is gone", func() bool { return h.show(s.InstanceID).Status == "TERMINATED" })
+	h.awaitStatus(s.InstanceID, muster.Terminated)
 }
 
 func (h *harboured) logs(id, want string) string {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -74,7 +75,7 @@ func (p *puppet) live(ctx context.Context, api *client.Client) {
 	}
 }
 
-// TestFeed_RestartLoop restarts the server again and again for ten times to live of the entries: those of
+// TestFeed_RestartLoop restarts the server again and again for several times to live of the entries: those of
 // services whose nodes beat are there all the time, and that of the one whose agent is gone runs out.
 func TestFeed_RestartLoop(t *testing.T) {
 	n := newNATS(t)
@@ -117,7 +118,7 @@ func TestFeed_RestartLoop(t *testing.T) {
 		})
 	}
 	feed, dead, gone, restarts := stream(), puppets[alive].subject, false, 0
-	for end := time.Now().Add(10 * puppetTTL); time.Now().Before(end); restarts++ {
+	for end := time.Now().Add(load.Size[time.Duration](4, 10) * puppetTTL); time.Now().Before(end) || restarts < 5; restarts++ {
 		s.kill()
 		s.start()
 		time.Sleep(puppetTTL / 4) // shorter than the time to live, which is what the test is about
@@ -130,7 +131,7 @@ func TestFeed_RestartLoop(t *testing.T) {
 	}
 	cancel()
 	wait.Wait()
-	if !gone || restarts < 5 {
+	if !gone {
 		t.Errorf("after %d restarts the entry of the dead service is gone: %t", restarts, gone)
 	}
 	t.Logf("%d restarts, %v looks at the entries of the living", restarts, looks)

@@ -83,7 +83,7 @@ func ready(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	url := ts.Getenv("MUSTER_SERVER") + "/readyz"
 	var last error
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(waitLimit); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		response, err := http.Get(url)
 		if last = err; err != nil {
 			continue
@@ -105,7 +105,7 @@ func await(ts *testscript.TestScript, neg bool, args []string) {
 	pattern, err := regexp.Compile("(?m)" + args[1])
 	ts.Check(err)
 	var text string
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(waitLimit); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		if text, err = content(ts, args[0]); err == nil && pattern.MatchString(text) {
 			return
 		}

@@ -10,8 +10,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -73,13 +71,7 @@ func (n *network) listen(t testing.TB, k int) net.Listener {
 // artifacts are the files of services: a site for busybox, and a program that is built here.
 func artifacts(t testing.TB) map[string][]byte {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "webapp")
-	build := exec.Command("go", "build", "-o", program, "-ldflags=-s -w", "./testdata/webapp")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the program: %v: %s", err, out)
-	}
-	webapp, err := os.ReadFile(program)
+	webapp, err := os.ReadFile(buildWorkload(t, "webapp"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/muster-cloud/muster/internal/testhost"
 )
@@ -72,16 +71,6 @@ func (n node) show(t *testing.T, id string) (i struct {
 		t.Fatal(err)
 	}
 	return i
-}
-
-// until polls: other processes take their time.
-func until(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(90 * time.Second); !ok(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("it does not come to that: %s", what)
-		}
-	}
 }
 
 // TestSystemd_Units runs the units of examples/systemd. An instance outlives its agent, which is stopped,

@@ -10,17 +10,22 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
 const (
-	watchClients = 200
-	watchNodes   = 12
-	watchChanges = 5000
-	watchKills   = 20
-	watchSeed    = 20261130
+	watchNodes = 12
+	watchSeed  = 20261130
 )
 
-// TestWatch_MissesNothing has 200 clients of all habits follow 5,000 changes
+var (
+	watchClients = load.Size(40, 200)
+	watchChanges = load.Size[int64](2500, 5000) // more than the log retains
+	watchKills   = load.Size[int64](5, 20)
+)
+
+// TestWatch_MissesNothing has clients of all habits follow thousands of changes
 // through kills of the server and compactions of the log. What each was told is
 // compared with the change table itself.
 func TestWatch_MissesNothing(t *testing.T) {
@@ -127,7 +132,7 @@ func (c *checker) connect(ctx context.Context) (hangUp func()) {
 func (c *checker) storm(ctx context.Context) {
 	moments := rand.New(rand.NewPCG(watchSeed, watchSeed))
 	began := c.oracle.head()
-	for kill := range int64(watchKills) {
+	for kill := range watchKills {
 		if !c.grow(ctx, began+(kill+1)*watchChanges/(watchKills+1)) {
 			return
 		}
@@ -228,7 +233,7 @@ func (c *checker) compare() {
 	c.t.Logf("%d changes, %d compactions; %d deliveries, %.0f of them from the cache, %.0f executed from the log; %d changes told in %d pieces, %d times resumed, %d times told COMPACTED; closed: %v",
 		len(rows), compactions, int(c.deliveries), c.fromCache, c.fromLog, changes, pieces, resumed, compacted, c.closed)
 	for what, n := range map[string]int{
-		"changes were written": len(rows) / watchChanges, "compactions": compactions / 5, "streams resumed": resumed, "streams were told COMPACTED": compacted,
+		"changes were written": len(rows) / int(watchChanges), "compactions": compactions / 5, "streams resumed": resumed, "streams were told COMPACTED": compacted,
 		"deliveries came from the cache": int(c.fromCache), "changes were executed from the log": int(c.fromLog),
 	} {
 		if n == 0 {

@@ -177,10 +177,8 @@ func (w *weather) wantExactly(what ...string) []weatherEvent {
 
 func (w *weather) until(what string, holds func() bool) {
 	w.t.Helper()
-	for deadline := time.Now().Add(60 * time.Second); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			w.t.Fatalf("not within 60 s: %s; seen: %v", what, w.seen())
-		}
+	if !poll(holds) {
+		w.t.Fatalf("not within %s: %s; seen: %v", waitLimit, what, w.seen())
 	}
 }
 

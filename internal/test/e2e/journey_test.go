@@ -1,0 +1,110 @@
+package e2e_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/muster-cloud/muster"
+)
+
+// TestJourney is a user's month on two machines, with default sizes, ports and names, and short timers. Two projects
+// have a web app and a PostgreSQL each, and visitors write to both all the time. After each step, every web replica
+// must answer and every acknowledged row must be there. With -short, it ends before the first reboot.
+//
+// Add a step for each new capability.
+func TestJourney(t *testing.T) {
+	j := newJourney(t)
+	j.step("deploy", j.deployProjects)
+	j.step("update", j.updateShop)
+	j.step("a bad release", j.breakBlog)
+	j.step("logs", j.readLogs)
+	j.step("exec", j.runCommands)
+	if testing.Short() {
+		return
+	}
+	j.outage("reboot", func() { j.reboot(j.first, true) })
+	j.outage("power failure", func() { j.reboot(j.second, false) })
+	j.step("drain", j.drainFirstHost)
+	j.step("back up", j.backUpDatabases)
+	j.outage("lose a host and recover", j.loseSecondHost)
+}
+
+func (j *journey) deployProjects() {
+	j.muster("image", "import", "postgres", postgresLayout(j.t))
+	j.muster("image", "import", "guestbook", guestbookLayout(j.t))
+	for _, p := range j.projects() {
+		j.muster("deploy", p.db, "--image", "postgres", "--publish", p.dbPort, "--stable-for", "1s")
+	}
+	for _, p := range j.projects() {
+		j.awaitApp(p.db, muster.AppRunning)
+		j.muster("deploy", p.web, "--image", "guestbook", "--replicas", "2", "--publish", p.webPort,
+			"--env", "PROJECT="+p.name, "--env", "VERSION="+p.version, "--env", "DB="+j.databaseAddress(p),
+			"--before-deploy", "/guestbook migrate", "--stable-for", "1s", "--drain-for", "1s")
+	}
+	for _, p := range j.projects() {
+		j.awaitApp(p.web, muster.AppRunning)
+		j.startVisitors(p)
+	}
+}
+
+func (j *journey) updateShop() {
+	j.shop.version = "2"
+	j.muster("deploy", j.shop.web, "--env", "VERSION=2", "--wait")
+}
+
+func (j *journey) breakBlog() {
+	out, err := j.try("deploy", j.blog.web, "--env", "VERSION=2", "--env", "DB=", "--reset", "before-deploy", "--wait")
+	if err == nil {
+		j.t.Error("the deployment succeeded")
+	}
+	says(j.t, out, "DB is not set", "on release 1")
+}
+
+func (j *journey) readLogs() {
+	for _, p := range j.projects() {
+		says(j.t, j.muster("logs", p.web), "web-1 | ", "web-2 | ", "serving "+p.name+" "+p.version)
+		says(j.t, j.muster("logs", p.db), "ready to accept connections")
+	}
+}
+
+func (j *journey) runCommands() {
+	for _, p := range j.projects() {
+		instance := string(j.replicas(p.db)[0].InstanceID)
+		says(j.t, j.muster("exec", instance, "--", "pg_isready", "-h", "127.0.0.1"), "accepting connections")
+	}
+}
+
+func (j *journey) drainFirstHost() {
+	says(j.t, j.muster("node", "drain", j.first.name, "--plan"), " MOVE ", "its volume is on this node")
+	j.muster("node", "drain", j.first.name)
+	for _, p := range j.projects() {
+		until(j.t, p.web+" has left the host", func() bool { return !slices.Contains(j.hostsOf(p.web), j.first) })
+	}
+	j.muster("node", "uncordon", j.first.name)
+}
+
+func (j *journey) backUpDatabases() {
+	j.muster("volume", "key", "create")
+	for _, p := range j.projects() {
+		p.backedUp = len(p.visitors.acknowledged())
+		j.muster("deploy", p.db, "--backup-every", "1h")
+	}
+	for _, p := range j.projects() {
+		until(j.t, p.db+" has a verified backup", func() bool {
+			return strings.Contains(j.muster("app", "show", p.db), "restorable, as of")
+		})
+	}
+}
+
+func (j *journey) loseSecondHost() {
+	p := j.projectWithDatabaseOn(j.second)
+	j.lose(j.second)
+	j.awaitApp(p.db, muster.AppDegraded)
+	why, _ := j.try("why", p.db)
+	says(j.t, why, "muster app recover "+p.db)
+	p.visitors.forgetAfter(p.backedUp)
+	says(j.t, j.muster("app", "recover", p.db), "the data is as of")
+	j.muster("node", "remove", j.second.name)
+	j.muster("deploy", p.web, "--env", "DB="+j.databaseAddress(p), "--wait")
+}

@@ -1,0 +1,244 @@
+package e2e_test
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/muster-cloud/muster/internal/oci/ocitest"
+)
+
+// TestManual_README runs the commands and GraphQL operations of the README, with a local registry for Docker Hub.
+func TestManual_README(t *testing.T) {
+	serveDockerHub(t)
+	followPage(t, "README.md")
+	says(t, command(t, "curl", "-sS", "http://127.0.0.1:8080/"), "Hello from the shop")
+}
+
+// TestManual_Quickstart runs the commands of the quickstart.
+func TestManual_Quickstart(t *testing.T) {
+	followPage(t, "docs/quickstart.md")
+	says(t, command(t, "muster", "service", "list"), "hello")
+}
+
+var fencedBlock = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")
+
+// pageCommand is a command of a page, with the output that the page shows.
+type pageCommand struct{ command, output string }
+
+// commandsOf splits a block of the language sh or console.
+func commandsOf(language, block string) (all []pageCommand) {
+	for line := range strings.Lines(strings.ReplaceAll(block, "\\\n", "")) {
+		if text, found := strings.CutPrefix(line, "# "); found || language == "sh" {
+			text, _, _ = strings.Cut(text, "  # ")
+			all = append(all, pageCommand{command: strings.TrimSpace(text)})
+		} else {
+			all[len(all)-1].output += line
+		}
+	}
+	return all
+}
+
+// checkout is a directory with the program and the examples, in which a reader types commands.
+type checkout struct {
+	t         *testing.T
+	dir       string
+	terminals map[string]string // the output files of the commands that keep running
+}
+
+func followPage(t *testing.T, page string) {
+	text, err := os.ReadFile("../../../" + page)
+	check(t, err)
+	c := &checkout{t: t, dir: t.TempDir(), terminals: map[string]string{}}
+	command(t, "sh", "-ec", `mkdir "$0/bin"; ln -s "$(command -v muster)" "$0/bin"; cp -r ../../../examples "$0"`, c.dir)
+	prefix := fmt.Sprint(networkPrefix, os.Getpid())
+	t.Cleanup(func() { // instances outlive `make run`
+		signalAll(processTree(func(p process) bool { return strings.Contains(p.command, c.dir) }), syscall.SIGKILL)
+		sweepGroups(prefix)
+	})
+	for name, value := range map[string]string{"CGROUP_PREFIX": prefix, "ID": "vm", "CPUS": "2"} {
+		t.Setenv("MUSTER_"+name, value)
+	}
+	for _, block := range fencedBlock.FindAllStringSubmatch(string(text), -1) {
+		switch language, body := block[1], block[2]; {
+		case language == "sh" || language == "console":
+			for _, e := range commandsOf(language, body) {
+				c.runCommand(e)
+			}
+		case strings.HasPrefix(body, "subscription"):
+			c.subscribe(body)
+		case language == "graphql":
+			c.post(body)
+		default:
+			t.Fatalf("the test cannot run this block:\n%s", body)
+		}
+	}
+}
+
+func (c *checkout) runCommand(e pageCommand) {
+	c.t.Log("#", e.command)
+	switch e.command {
+	case "make test": // which runs this test
+	case "make run":
+		c.startCluster()
+		c.awaitOutput(e, "Ctrl-C stops it")
+	case "bin/muster watch":
+		c.awaitOutput(e, "")
+	default:
+		process := exec.Command("bash", "-c", e.command)
+		process.Dir = c.dir
+		out, err := process.CombinedOutput()
+		fails := strings.Contains("\n"+e.output, "\nmuster: ")
+		if missing := missingLine(string(out), e.output); missing != "" || fails != (err != nil) {
+			c.t.Fatalf("%s ended with %v, and lacks the line %q:\n%s", e.command, err, missing, out)
+		}
+	}
+}
+
+// startCluster runs the last line of the recipe of `make run`, whose other lines install and build. It also opens the
+// watch that the quickstart shows later.
+func (c *checkout) startCluster() {
+	if len(c.terminals) > 0 {
+		return
+	}
+	makefile, err := os.ReadFile("../../../Makefile")
+	check(c.t, err)
+	recipe := regexp.MustCompile(`(?s)\nrun:.*?@exec \$\(BIN\)(.*?)\n`).FindSubmatch(makefile)
+	c.openTerminal("make run", "bin/muster"+string(recipe[1]))
+	c.awaitOutput(pageCommand{command: "make run"}, "Ctrl-C stops it")
+	c.openTerminal("bin/muster watch", "bin/muster watch")
+	c.awaitOutput(pageCommand{command: "bin/muster watch"}, "svc-1")
+}
+
+func (c *checkout) openTerminal(name, line string) {
+	out := newLogs(c.t)
+	words := strings.Fields(line)
+	process := exec.Command(words[0], words[1:]...)
+	process.Dir = c.dir
+	process.Stdout = out
+	process.Stderr = out
+	check(c.t, process.Start())
+	c.terminals[name] = out.Name()
+	c.t.Cleanup(func() {
+		_ = process.Process.Signal(os.Interrupt)
+		_ = process.Wait()
+	})
+}
+
+// awaitOutput waits until a command that keeps running has printed the lines of the page, and a text.
+func (c *checkout) awaitOutput(e pageCommand, text string) {
+	var missing string
+	if !poll(func() bool {
+		out, _ := os.ReadFile(c.terminals[e.command])
+		missing = missingLine(string(out), e.output)
+		return missing == "" && strings.Contains(string(out), text)
+	}) {
+		c.t.Fatalf("%s does not print %q and %q", e.command, missing, text)
+	}
+}
+
+var (
+	// varying matches the words that differ between runs: those with a number, a path, a user or a secret.
+	varying = regexp.MustCompile(`\S*[0-9/@…]\S*`)
+	// transient matches the lines of states that a command may skip.
+	transient = regexp.MustCompile(`PROVISIONING|PENDING|DEPLOYING|RESTARTING +RESTARTING`)
+)
+
+// missingLine returns the first line of a page that the output lacks, or "".
+func missingLine(output, page string) string {
+	normalize := func(text string) string {
+		return strings.Join(strings.Fields(varying.ReplaceAllString(text, "")), " ")
+	}
+	output = normalize(output)
+	for line := range strings.Lines(page) {
+		if !transient.MatchString(line) && !strings.Contains(output, normalize(line)) {
+			return line
+		}
+	}
+	return ""
+}
+
+func (c *checkout) key() string { return firstKey(c.t, filepath.Join(c.dir, ".muster/server")) }
+
+func (c *checkout) post(document string) {
+	process := exec.Command("graphql", document)
+	process.Env = append(os.Environ(), "MUSTER_SERVER=http://127.0.0.1:9000", "MUSTER_KEY="+c.key())
+	out, err := process.CombinedOutput()
+	if err != nil || !bytes.HasPrefix(out, []byte(`200 {"data":`)) || bytes.Contains(out, []byte(`"errors"`)) {
+		c.t.Fatalf("%s: %v: %s", document, err, out)
+	}
+}
+
+// subscribe reads a subscription until the first instance after those of `make run` is RUNNING.
+func (c *checkout) subscribe(document string) {
+	dialer := websocket.Dialer{Subprotocols: []string{"graphql-transport-ws"}}
+	conn, _, err := dialer.Dial("ws://127.0.0.1:9000/graphql", map[string][]string{"Authorization": {"Bearer " + c.key()}})
+	check(c.t, err)
+	defer conn.Close()
+	check(c.t, conn.SetReadDeadline(time.Now().Add(waitLimit)))
+	check(c.t, conn.WriteJSON(map[string]any{"type": "connection_init"}))
+	check(c.t, conn.ReadJSON(new(any)))
+	check(c.t, conn.WriteJSON(map[string]any{"type": "subscribe", "id": "1", "payload": map[string]any{"query": document}}))
+	for {
+		_, message, err := conn.ReadMessage()
+		check(c.t, err)
+		if bytes.Contains(message, []byte(`"objectId":"i-4","status":"RUNNING"`)) {
+			return
+		}
+	}
+}
+
+// serveDockerHub runs a registry with this machine's nginx, and makes muster and buildah use it for Docker Hub.
+func serveDockerHub(t *testing.T) {
+	const address = "127.0.0.1:5000"
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"config.yml":      "version: 0.1\nstorage: {inmemory: {}}\nhttp: {addr: '" + address + "'}\n",
+		"registries.conf": "[[registry]]\nprefix = 'docker.io/library'\nlocation = '" + address + "'\ninsecure = true\n",
+		"storage.conf":    fmt.Sprintf("[storage]\ndriver = 'vfs'\ngraphroot = '%s/graph'\nrunroot = '%[1]s/run'\n", dir),
+	} {
+		check(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	t.Setenv("MUSTER_DEFAULT_REGISTRY", address)
+	t.Setenv("DOCKER_HOST", "unix://"+dir+"/none") // a Docker daemon would ask the real Docker Hub
+	t.Setenv("CONTAINERS_REGISTRIES_CONF", dir+"/registries.conf")
+	t.Setenv("CONTAINERS_STORAGE_CONF", dir+"/storage.conf")
+	registry := exec.Command("docker-registry", "serve", dir+"/config.yml")
+	check(t, registry.Start())
+	t.Cleanup(func() { killProcess(registry) })
+	until(t, "the registry listens", func() bool {
+		conn, err := net.Dial("tcp", address)
+		return err == nil && conn.Close() == nil
+	})
+	command(t, "skopeo", "copy", "--dest-tls-verify=false", "oci:"+nginxLayout(t), "docker://"+address+"/nginx")
+}
+
+// nginxLayout returns an OCI layout with the paths, port and command of the official image.
+func nginxLayout(t *testing.T) string {
+	root := t.TempDir()
+	copyInto(t, root, "/usr/sbin/nginx")
+	command(t, "sh", "-ec", `cd "$0"; chmod 755 .; mkdir -p etc/nginx var/lib/nginx var/log/nginx usr/share/nginx/html
+for dir in lib lib64; do test -e $dir || ln -s usr/$dir $dir; done
+echo nginx:x:101:101::/:/bin/false >etc/passwd; echo nginx:x:101: >etc/group
+echo '<title>Welcome to nginx!</title>' >usr/share/nginx/html/index.html
+echo 'user nginx; events {} http { server { listen 80; root /usr/share/nginx/html; } }' >etc/nginx/nginx.conf`, root)
+	dir, _ := ocitest.Layout(t, ocitest.Image{
+		Layers: [][]byte{[]byte(command(t, "tar", "-C", root, "-cf", "-", "."))},
+		Config: map[string]any{
+			"Cmd":          []string{"nginx", "-g", "daemon off;"},
+			"ExposedPorts": map[string]any{"80/tcp": nil},
+			"StopSignal":   "SIGQUIT",
+		},
+	})
+	return dir
+}

@@ -1,0 +1,115 @@
+// Command runner runs one tier of the tests from the top of the repository: runner quick|ci|all [FLAG OF GO TEST...].
+//
+// It prints progress, the output of failed tests, the ten slowest tests and the tests that it left out. Tests never
+// skip themselves: rules.go alone decides, so a green run hides no test. All events go to bin/test/events.json.
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/internal/test/program"
+)
+
+func main() {
+	chosen := -1
+	if len(os.Args) > 1 {
+		chosen = slices.Index([]string{"quick", "ci", "all"}, os.Args[1])
+	}
+	if chosen < 0 {
+		fmt.Fprintln(os.Stderr, "usage: runner quick|ci|all [FLAG OF GO TEST...]")
+		os.Exit(2)
+	}
+	if err := runTier(tier(chosen), os.Args[2:]); err != nil {
+		fmt.Fprintln(os.Stderr, "test:", err)
+		os.Exit(1)
+	}
+}
+
+func runTier(t tier, flags []string) error {
+	if err := errors.Join(setEnvironment(t), os.MkdirAll("bin/test", 0o755)); err != nil {
+		return err
+	}
+	tests, err := findTests()
+	if err != nil {
+		return err
+	}
+	p := newPlan(tests, t, machineLacks)
+	if t == quick {
+		flags = append(flags, "-short")
+		p.leftOut = append(p.leftOut, "the journey from its first reboot: in "+ci.command())
+	}
+	if t < all {
+		p.leftOut = append(p.leftOut, "full loads, the race detector, cgroup v2: in "+all.command())
+	}
+	r := newReport(os.Stdout, p)
+	fmt.Printf("test: building the program, which takes minutes the first time; then %d tests\n", len(p.run))
+	if _, err := program.Path(); err != nil {
+		return err
+	}
+	err = runLanes(r, flags)
+	if !r.summarize() {
+		err = errors.New("not all tests passed")
+	}
+	fmt.Printf("test: %.0f s\n", time.Since(r.began).Seconds())
+	return err
+}
+
+func setEnvironment(t tier) error {
+	err := os.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin") // Debian has nginx, HAProxy and nats-server there
+	if os.Getenv("RAPID_SEED") == "" {
+		// Property tests draw the same cases in every run, so that a failure belongs to the change.
+		err = errors.Join(err, os.Setenv("RAPID_SEED", "1"))
+	}
+	if t == all {
+		err = errors.Join(err, os.Setenv(load.Variable, "full"))
+	}
+	return err
+}
+
+// runLanes runs the end-to-end tests, which mostly wait, beside all other packages.
+func runLanes(r *report, flags []string) error {
+	events, err := os.Create("bin/test/events.json")
+	if err != nil {
+		return err
+	}
+	defer events.Close()
+	var lanes errgroup.Group
+	if args := r.plan.arguments(func(pkg string) bool { return pkg == e2e }); args != nil {
+		lanes.Go(func() error { return runGoTest(r, events, slices.Concat(flags, args)) })
+	}
+	args := r.plan.arguments(func(pkg string) bool { return pkg != e2e })
+	lanes.Go(func() error { return runGoTest(r, events, slices.Concat([]string{"-parallel=8"}, flags, args)) })
+	return lanes.Wait()
+}
+
+func runGoTest(r *report, events io.Writer, args []string) error {
+	cmd := exec.Command("go", append([]string{"test", "-json", "-count=1", "-vet=off", "-timeout=1h"}, args...)...)
+	cmd.Stderr = os.Stderr
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	for lines := json.NewDecoder(out); lines.More(); {
+		var e event
+		if err := lines.Decode(&e); err != nil {
+			_ = cmd.Process.Kill()
+			return errors.Join(err, cmd.Wait())
+		}
+		r.record(e)
+		_ = json.NewEncoder(events).Encode(e) // the result does not depend on this file
+	}
+	return cmd.Wait()
+}

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// event is a line of go test -json.
+type event struct {
+	Action, Package, Test, Output string
+	Elapsed                       float64
+}
+
+// result is a test that has ended.
+type result struct {
+	test
+	seconds float64
+	passed  bool
+}
+
+// report prints the progress and the summary of a run. It is safe for concurrent use.
+type report struct {
+	out   io.Writer
+	plan  plan
+	began time.Time
+
+	mu      sync.Mutex
+	output  map[test][]string // of the tests that run; without a name: of their package
+	results []result
+}
+
+func newReport(out io.Writer, p plan) *report {
+	return &report{out: out, plan: p, began: time.Now(), output: map[test][]string{}}
+}
+
+func (r *report) record(e event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	name, _, isSubtest := strings.Cut(e.Test, "/")
+	t := test{folderOf(e.Package), name}
+	switch {
+	case e.Action == "build-output":
+		fmt.Fprint(r.out, e.Output)
+	case e.Action == "output":
+		if !strings.HasPrefix(e.Output, "=== ") && !strings.Contains(e.Output, "--- PASS: ") {
+			r.output[t] = append(r.output[t], e.Output)
+		}
+	case !isSubtest && (e.Action == "pass" || e.Action == "fail"):
+		r.finish(result{t, e.Elapsed, e.Action == "pass"})
+	}
+}
+
+// finish records the end of a test or a package. A failed package also prints the output of its unfinished tests.
+func (r *report) finish(ended result) {
+	for t, lines := range r.output {
+		if t == ended.test || ended.name == "" && t.pkg == ended.pkg {
+			if !ended.passed {
+				fmt.Fprint(r.out, strings.Join(lines, ""))
+			}
+			delete(r.output, t)
+		}
+	}
+	if ended.name != "" && !strings.HasPrefix(ended.name, "Example") {
+		r.results = append(r.results, ended)
+	}
+	verdict := "ok"
+	if !ended.passed {
+		verdict = "FAIL"
+	}
+	if ended.name == "" || ended.pkg == e2e || !ended.passed {
+		fmt.Fprintf(r.out, "%4.0f s %5d/%d  %-4s  %s (%.1f s)\n", time.Since(r.began).Seconds(),
+			len(r.results), len(r.plan.run), verdict, strings.TrimSpace(ended.pkg+" "+ended.name), ended.seconds)
+	}
+}
+
+// summarize prints the summary, and reports whether every planned test has run and passed.
+func (r *report) summarize() bool {
+	slices.SortFunc(r.results, func(a, b result) int { return cmp.Compare(b.seconds, a.seconds) })
+	fmt.Fprintln(r.out, "\nslowest tests:")
+	for _, slow := range r.results[:min(10, len(r.results))] {
+		fmt.Fprintf(r.out, "%6.1f s  %s\n", slow.seconds, slow.test)
+	}
+	fmt.Fprintln(r.out)
+	for _, line := range r.plan.leftOut {
+		fmt.Fprintln(r.out, "left out:", line)
+	}
+	passed := map[test]bool{}
+	for _, one := range r.results {
+		passed[one.test] = one.passed
+	}
+	failed := 0
+	for _, t := range r.plan.run {
+		switch ok, ended := passed[t]; {
+		case ok:
+			continue
+		case ended:
+			fmt.Fprintf(r.out, "failed: go test ./%s -run '^%s$'\n", t.pkg, t.name)
+		case failed < 20: // a package that does not compile has hundreds
+			fmt.Fprintln(r.out, "did not finish:", t)
+		}
+		failed++
+	}
+	fmt.Fprintf(r.out, "%d passed, %d failed, %d skipped\n", len(r.plan.run)-failed, failed, len(r.plan.skip))
+	return failed == 0
+}

@@ -1,0 +1,53 @@
+package main
+
+import "regexp"
+
+// tier is a set of tests. Each includes the ones before it.
+type tier int
+
+const (
+	quick tier = iota
+	ci
+	all
+)
+
+// command returns the command that runs the tier.
+func (t tier) command() string { return [...]string{"make test", ".ci/run", "make test-all"}[t] }
+
+// rule assigns tests to a tier.
+type rule struct {
+	what  string
+	tests *regexp.Regexp // matches PACKAGE.TestName
+	tier  tier
+	needs []string // programs, and "root"
+}
+
+func newRule(t tier, what, tests string, needs ...string) rule {
+	return rule{what, regexp.MustCompile("^(" + tests + ")$"), t, needs}
+}
+
+const e2e = "internal/test/e2e"
+
+// rules returns the rules. The first match counts. internal/build/setup.sh installs the programs for each tier.
+func rules() []rule {
+	return []rule{
+		newRule(quick, "command scripts and the journey", e2e+`\.Test(Scripts|Journey)`, "root"),
+		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, "root"),
+		newRule(ci, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, "root", "weed"),
+		newRule(ci, "end-to-end scenarios", e2e+`\..*`, "root"),
+
+		newRule(ci, "the playground in a browser", `server/console/browsertest\..*`, "chromium"),
+		newRule(ci, "reverse proxies", `internal/proxytest\..*`, "nginx", "haproxy", "caddy", "traefik", "chromium"),
+		newRule(ci, "templates in real programs", `cli/render/tooltest\..*`, "nginx", "haproxy", "promtool"),
+		newRule(ci, "backups in S3", `internal/backup/targettest\..*`, "weed"),
+		newRule(ci, "the feed in Debian's NATS", `registration/natstest\..*`, "nats-server"),
+		newRule(ci, "JavaScript clients", `graph/transport/audit\..*`, "node"),
+		newRule(ci, "the hosts of the tests", `internal/testhost\..*`, "root"),
+
+		newRule(quick, "real instances, networks and file owners",
+			`(archive|registry/images|agent/(nspawn|nspawn/cgroup|network|image)|internal/test/isolate)\..*`, "root"),
+		newRule(quick, "mounted file systems",
+			`.*\.Test(Manager_MakesRoom|Store_CheckDisk|Servers_OfADynamicUser)`, "root"),
+		newRule(quick, "in-process tests", `.*`),
+	}
+}

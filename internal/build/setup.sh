@@ -17,7 +17,8 @@ shift
 build_packages=(gcc libc6-dev)
 node_packages=(systemd-container busybox-static e2fsprogs iproute2 nftables util-linux procps)
 quick_packages=(curl dbus postgresql restic systemd-sysv)
-ci_packages=(buildah caddy chromium docker-registry haproxy musl-tools nats-server nginx prometheus redis-server skopeo strace)
+ci_packages=(buildah caddy chromium chromium-headless-shell docker-registry haproxy musl-tools nats-server nginx
+	prometheus redis-server skopeo strace xfsprogs)
 all_packages=(mmdebstrap openssh-server qemu-user-static rpm sudo)
 
 installed() {
@@ -39,6 +40,7 @@ program_of() {
 	nftables) echo nft ;;
 	util-linux) echo nsenter ;;
 	procps) echo ps ;;
+	xfsprogs) echo mkfs.xfs ;;
 	dbus) echo dbus-daemon ;;
 	systemd-sysv) echo systemctl ;;
 	*) echo "$1" ;;

@@ -71,11 +71,30 @@ func functionLengths(t *testing.T, path string, data []byte) []length {
 
 // What no file may hold: a host that packages are downloaded from (each machine
 // has its own), a place in somebody's home, an unresolved merge.
-var forbidden = regexp.MustCompile(`(?i)registry\.(?:npmjs|yarnpkg)|(?:proxy|sum)\.golang\.|deb\.debian\.|https?://[^/\s]*(?:goproxy|artifactory|nexus|npm-?mirror)|/home/[a-z]|(?m:^<<<<<<< )`)
+// Each pattern begins with a literal, which makes the search of large files fast.
+var forbidden = []*regexp.Regexp{
+	regexp.MustCompile(`registry\.(?:npmjs|yarnpkg)`),
+	regexp.MustCompile(`proxy\.golang\.`),
+	regexp.MustCompile(`sum\.golang\.`),
+	regexp.MustCompile(`deb\.debian\.`),
+	regexp.MustCompile(`https?://[^/\s]*(?:goproxy|artifactory|nexus|npm-?mirror)`),
+	regexp.MustCompile(`/home/[a-z]`),
+	regexp.MustCompile(`\n<<<<<<< `),
+}
+
+func findForbidden(text string) string {
+	text = "\n" + strings.ToLower(text)
+	for _, pattern := range forbidden {
+		if found := pattern.FindString(text); found != "" {
+			return found
+		}
+	}
+	return ""
+}
 
 func TestTree_NamesNoPackageHostAndNoHome(t *testing.T) {
 	for _, bad := range []string{"https://registry.npmjs-not/x", "https://goproxy.example.org", "/home/someone", "<<<<<<< HEAD"} {
-		if !forbidden.MatchString(bad) {
+		if findForbidden(bad) == "" {
 			t.Fatalf("the pattern lets %q through", bad)
 		}
 	}
@@ -83,7 +102,7 @@ func TestTree_NamesNoPackageHostAndNoHome(t *testing.T) {
 		if path == "internal/deptest/style_test.go" {
 			return
 		}
-		if found := forbidden.Find(data); found != nil {
+		if found := findForbidden(string(data)); found != "" {
 			t.Errorf("%s contains %q", path, found)
 		}
 	})

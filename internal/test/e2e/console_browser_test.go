@@ -10,13 +10,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/chromedp/cdproto/log"
 	cdpnetwork "github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
 // tab is a tab of Chromium. It is used by keyboard alone.
@@ -42,7 +43,7 @@ func must(t testing.TB, err error) {
 func newBrowser(t *testing.T, flags ...string) *tab {
 	t.Helper()
 	options := []chromedp.ExecAllocatorOption{
-		chromedp.ExecPath("chromium"), chromedp.UserDataDir(t.TempDir()), chromedp.WindowSize(1400, 900),
+		chromedp.ExecPath("chromium-headless-shell"), chromedp.UserDataDir(t.TempDir()), chromedp.WindowSize(1400, 900),
 		chromedp.Env("TMPDIR=/tmp", "HOME="+t.TempDir()),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 	}
@@ -133,12 +134,8 @@ func evaluate[T any](b *tab, script string, args ...any) T {
 func (b *tab) await(script string, args ...any) {
 	b.t.Helper()
 	script = "Boolean(" + fmt.Sprintf(script, args...) + ")"
-	for deadline := time.Now().Add(90 * time.Second); ; time.Sleep(25 * time.Millisecond) {
-		if ok, _ := chromedp.Run(b.ctx, chromedp.Evaluate[bool](script)); ok {
-			return
-		} else if time.Now().After(deadline) {
-			b.giveUp("this never holds: " + script)
-		}
+	if !poll(func() bool { ok, _ := chromedp.Run(b.ctx, chromedp.Evaluate[bool](script)); return ok }) {
+		b.giveUp("this never holds: " + script)
 	}
 }
 
@@ -248,6 +245,7 @@ var axeSource = sync.OnceValues(func() ([]byte, error) {
 })
 
 // inspect checks what the tab shows with axe, and that it fits, on a wide screen in both themes, a tablet and a phone.
+// In the short form, axe checks only the wide screen in the light theme.
 func (b *tab) inspect(name string) {
 	b.t.Helper()
 	axe, err := axeSource()
@@ -266,7 +264,7 @@ func (b *tab) inspect(name string) {
 		width int64
 		theme string
 		axe   bool
-	}{{375, "light", true}, {820, "light", false}, {1400, "dark", true}, {1400, "light", true}} {
+	}{{375, "light", load.IsFull()}, {820, "light", false}, {1400, "dark", load.IsFull()}, {1400, "light", true}} {
 		b.do(chromedp.EmulateViewport(view.width, 900))
 		const settle = `document.documentElement.dataset.theme = %q; new Promise(done => requestAnimationFrame(() => requestAnimationFrame(() => done(true))))`
 		evaluate[bool](b, settle, view.theme)

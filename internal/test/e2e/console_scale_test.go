@@ -33,8 +33,6 @@ func TestConsole_Scale(t *testing.T) {
 	size := scale{20, 4, 10, 10 * time.Second}
 	if isWhole() {
 		size = scale{500, 100, 50, 10 * time.Minute}
-	} else {
-		t.Parallel()
 	}
 	c := withConsole(&appSite{newHostServerFor(t, 1, "--heartbeat-interval", "10s", "--instance-network", "10.128.0.0/9")})
 	c.populate(size)

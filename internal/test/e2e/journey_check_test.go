@@ -51,15 +51,15 @@ func (j *journey) checkProject(p *project) {
 		j.t.Errorf("%s has %d replicas, want 2", p.web, len(hosts))
 	}
 	for _, m := range hosts {
-		if got, err := p.visitors.request(j.t.Context(), m, http.MethodGet, "/"); got != p.name+" "+p.version {
-			j.t.Errorf("%s on %s answers %q, want version %s: %v", p.web, m.name, got, p.version, err)
-		}
 		var rows []string
-		until(j.t, p.web+" reads its rows", func() bool { // after an outage, a pooled connection may be dead
+		until(j.t, p.web+" reads its rows", func() bool { // after an outage, a replica may still be starting
 			text, err := p.visitors.request(j.t.Context(), m, http.MethodGet, "/lines")
 			rows = strings.Fields(text)
 			return err == nil
 		})
+		if got, err := p.visitors.request(j.t.Context(), m, http.MethodGet, "/"); got != p.name+" "+p.version {
+			j.t.Errorf("%s on %s answers %q, want version %s: %v", p.web, m.name, got, p.version, err)
+		}
 		if i := slices.IndexFunc(want, func(row string) bool { return !slices.Contains(rows, row) }); i >= 0 {
 			j.t.Errorf("the acknowledged row %s is lost; %s has %d of %d", want[i], p.db, len(rows), len(want))
 		}

@@ -71,7 +71,7 @@ func (j *journey) readLogs() {
 func (j *journey) runCommands() {
 	for _, p := range j.projects() {
 		instance := string(j.replicas(p.db)[0].InstanceID)
-		says(j.t, j.muster("exec", instance, "--", "pg_isready", "-h", "127.0.0.1"), "accepting connections")
+		says(j.t, j.muster("exec", instance, "--", "pg_isready", "-U", "postgres", "-h", "127.0.0.1"), "accepting connections")
 	}
 }
 

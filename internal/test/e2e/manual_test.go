@@ -95,14 +95,26 @@ func (c *checkout) runCommand(e pageCommand) {
 	case "bin/muster watch":
 		c.awaitOutput(e, "")
 	default:
-		process := exec.Command("bash", "-c", e.command)
-		process.Dir = c.dir
-		out, err := process.CombinedOutput()
-		fails := strings.Contains("\n"+e.output, "\nmuster: ")
-		if missing := missingLine(string(out), e.output); missing != "" || fails != (err != nil) {
-			c.t.Fatalf("%s ended with %v, and lacks the line %q:\n%s", e.command, err, missing, out)
+		err := c.tryCommand(e)
+		if err != nil && looksAtState.MatchString(e.command) { // a reader types more slowly than the state settles
+			poll(func() bool { err = c.tryCommand(e); return err == nil })
 		}
+		check(c.t, err)
 	}
+}
+
+var looksAtState = regexp.MustCompile(`^bin/muster (why|registration query)`)
+
+// tryCommand runs a command. It must print the lines of the page, and fail only if one of them is an error.
+func (c *checkout) tryCommand(e pageCommand) error {
+	process := exec.Command("bash", "-c", e.command)
+	process.Dir = c.dir
+	out, err := process.CombinedOutput()
+	fails := strings.Contains("\n"+e.output, "\nmuster: ")
+	if missing := missingLine(string(out), e.output); missing != "" || fails != (err != nil) {
+		return fmt.Errorf("%s ended with %v, and lacks the line %q:\n%s", e.command, err, missing, out)
+	}
+	return nil
 }
 
 // startCluster runs the last line of the recipe of `make run`, whose other lines install and build. It also opens the

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"os/exec"
+	"syscall"
 	"testing"
 
 	"github.com/muster-cloud/muster/agent/network"
@@ -12,15 +12,9 @@ import (
 
 // The first `ip netns add` on a machine mounts /run/netns over itself, which covers the mounts of earlier instances.
 func TestNetwork_RemovesANamespaceFromBeforeIPNetns(t *testing.T) {
-	const fresh = "MUSTER_TEST_FRESH_RUN"
-	if os.Getenv(fresh) == "" {
-		again := exec.Command("unshare", "--mount", "sh", "-ec", `mount -t tmpfs run /run; exec "$@"`, "sh",
-			os.Args[0], "-test.run=^"+t.Name()+"$")
-		again.Env = append(os.Environ(), fresh+"=1")
-		if out, err := again.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		return
+	// A fresh machine has no /run/netns. The mount ends with the test's namespace.
+	if err := syscall.Mount("run", "/run", "tmpfs", 0, ""); err != nil {
+		t.Fatal(err)
 	}
 	n, prefix := open(t)
 	add(t, n, prefix+"-a", "10.99.7.2/24")

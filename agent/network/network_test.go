@@ -6,11 +6,9 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -18,22 +16,10 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/internal/test/isolate"
 )
 
-// TestMain runs the tests in a network namespace of their own, which ends with them.
-func TestMain(m *testing.M) {
-	if os.Getenv("MUSTER_TEST_NETNS") == "1" {
-		os.Exit(m.Run())
-	}
-	cmd := exec.Command(os.Args[0], os.Args[1:]...)
-	cmd.Env = append(os.Environ(), "MUSTER_TEST_NETNS=1")
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
-	if err := cmd.Run(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-}
+func TestMain(m *testing.M) { os.Exit(isolate.Run(m, isolate.Options{})) }
 
 // open returns a network that the test's end clears, and a unique prefix for names.
 func open(t *testing.T) (*network.Network, string) {

@@ -108,7 +108,7 @@ func run(t testing.TB, d *nspawn.Driver, spec driver.Spec) driver.Status {
 // await polls until a machine is as it should be: real processes take their time.
 func await(t testing.TB, d *nspawn.Driver, machine string, ok func(driver.Status) bool) driver.Status {
 	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for {
 		all, err := d.List(t.Context())
 		if err != nil {
@@ -121,7 +121,7 @@ func await(t testing.TB, d *nspawn.Driver, machine string, ok func(driver.Status
 		if time.Now().After(deadline) {
 			t.Fatalf("%s does not come to the state that is waited for: %+v", machine, all)
 		}
-		time.Sleep(5 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond)
 	}
 }
 
@@ -205,7 +205,7 @@ func traces(prefix string) []string {
 	left = append(left, loops(prefix)...)
 	links, _ := netlink.LinkList()
 	for _, link := range links {
-		if name := link.Attrs().Name; os.Getenv("MUSTER_TEST_NETNS") != "" && name != "lo" {
+		if name := link.Attrs().Name; name != "lo" {
 			left = append(left, "interface "+name)
 		}
 	}
@@ -242,6 +242,10 @@ func processes(prefix string) []int {
 func groups(prefix string) []string {
 	var dirs []string
 	_ = filepath.WalkDir("/sys/fs/cgroup", func(path string, entry os.DirEntry, err error) error {
+		// The tests on a booted host have process IDs of another namespace in their names.
+		if err == nil && strings.HasPrefix(entry.Name(), "muster-host-") {
+			return filepath.SkipDir
+		}
 		if err == nil && entry.IsDir() && strings.Contains(path, "/"+prefix) && filepath.Ext(path) != ".slice" {
 			dirs = append([]string{path}, dirs...)
 		}

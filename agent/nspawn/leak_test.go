@@ -15,22 +15,23 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
-const launches = 50
+func launches() int { return load.Size(10, 50) }
 
 // leaks makes launches and fails if they leave something on the machine. Other programs start and stop meanwhile, so a
 // leak is what grows by the number of launches each time.
 func leaks(t *testing.T, launch func()) {
 	t.Helper()
-	const times = 3
+	const times = 15
 	var grown map[string]string
 	for range times {
 		before := totals(t)
 		launch()
 		again := map[string]string{}
 		for what, n := range totals(t) {
-			if _, always := grown[what]; n >= before[what]+launches/2 && (grown == nil || always) {
+			if _, always := grown[what]; n >= before[what]+launches()/2 && (grown == nil || always) {
 				again[what] = fmt.Sprintf("%d before, %d after", before[what], n)
 			}
 		}
@@ -38,7 +39,7 @@ func leaks(t *testing.T, launch func()) {
 			return
 		}
 	}
-	t.Errorf("the machine has more after each of %d times %d launches: %v", times, launches, grown)
+	t.Errorf("the machine has more after each of %d times %d launches: %v", times, launches(), grown)
 }
 
 // totals counts what the whole machine has.
@@ -78,17 +79,17 @@ func totals(t *testing.T) map[string]int {
 func TestLeak_FiftyLaunchesLeaveNothing(t *testing.T) {
 	h := newHost(t)
 	d := h.open()
-	leaks(t, func() { launchFifty(t, h, d) })
+	leaks(t, func() { launchMany(t, h, d) })
 	if left := h.leftovers(); len(left) != 0 {
 		t.Errorf("left:\n%s", strings.Join(left, "\n"))
 	}
 }
 
-func launchFifty(t *testing.T, h *host, d *nspawn.Driver) {
+func launchMany(t *testing.T, h *host, d *nspawn.Driver) {
 	var group sync.WaitGroup
 	for worker := range 2 {
 		group.Go(func() {
-			for i := range launches / 2 {
+			for i := range launches() / 2 {
 				spec := h.spec(fmt.Sprintf("m%d-%d", worker, i), "sleep 60")
 				if i%5 == 4 {
 					spec.Command = []string{"/bin/sh", "-c", "sleep 60 & exit 7"}
@@ -182,20 +183,20 @@ func TestLeak_ProcessesLeaveNothing(t *testing.T) {
 	h := newHost(t)
 	d := h.open()
 	m := run(t, d, h.spec("a", "sleep 600")).Spec.Machine
-	leaks(t, func() { startFifty(t, d, m) })
+	leaks(t, func() { startMany(t, d, m) })
 	if left, _ := filepath.Glob(filepath.Join(h.state, "processes", "*", "*")); len(left) != 0 {
 		t.Errorf("left: %v", left)
 	}
 	remove(t, d)
 }
 
-func startFifty(t *testing.T, d *nspawn.Driver, machine string) {
+func startMany(t *testing.T, d *nspawn.Driver, machine string) {
 	var group sync.WaitGroup
 	for worker := range 2 {
 		group.Go(func() {
 			spec := processSpec(machine, "sleep 600 & sleep 600")
 			spec.Name = fmt.Sprintf("svc-%d", worker)
-			for range launches / 2 {
+			for range launches() / 2 {
 				if _, err := d.StartProcess(t.Context(), spec); err != nil {
 					t.Error(err)
 				}

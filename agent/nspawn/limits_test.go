@@ -73,21 +73,25 @@ func TestLimits_CPUQuotaBinds(t *testing.T) {
 	d := h.open()
 	spec := h.spec("spin", "while :; do :; done")
 	run(t, d, spec)
-	used := 0.0
-	for range 8 { // on a machine that is busy otherwise it may get less than its quota for a while, never more
-		before, begin := cpuSeconds(t, h, spec.Machine), time.Now()
-		time.Sleep(2 * time.Second) // the window that is measured
-		used = (cpuSeconds(t, h, spec.Machine) - before) / time.Since(begin).Seconds()
-		if used >= 0.20 {
-			break
-		}
-	}
-	if used < 0.20 || used > 0.30 {
-		t.Errorf("a spinning NANO used %.1f %% of a core, want 20 to 30", 100*used)
-	}
+	// On a busy machine it may get less than its quota. But it has used all of it in each period with throttling.
+	const period, periods = 0.1, 20
 	stat := filepath.Join(group(t, h, spec.Machine, "cpu"), "cpu.stat")
-	if n := number(t, stat, "nr_throttled"); n == 0 {
-		t.Error("it was not throttled once")
+	begin := time.Now()
+	before := cpuSeconds(t, h, spec.Machine)
+	throttledBefore := number(t, stat, "nr_throttled")
+	throttled := 0
+	for ; throttled < periods; throttled = number(t, stat, "nr_throttled") - throttledBefore {
+		if time.Since(begin) > 3*time.Minute {
+			t.Fatalf("it was throttled in %d periods, want %d", throttled, periods)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	used := cpuSeconds(t, h, spec.Machine) - before
+	if share := used / time.Since(begin).Seconds(); share > 0.30 {
+		t.Errorf("a spinning NANO used %.1f %% of a core, want at most 30", 100*share)
+	}
+	if share := used / (float64(throttled) * period); share < 0.20 {
+		t.Errorf("a spinning NANO was throttled at %.1f %% of a core, want at least 20", 100*share)
 	}
 	remove(t, d)
 }

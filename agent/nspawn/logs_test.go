@@ -12,16 +12,17 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
-// floodLines is 64 MB of lines such as 0000001, eight bytes each: what is at a place is known.
-const floodLines = 8_000_000
+// floodLines returns the number of lines such as 0000001, eight bytes each: what is at a place is known.
+func floodLines() int64 { return load.Size[int64](1_000_000, 8_000_000) }
 
 // TestLogs_FloodFillsNothing has a payload write much more than is kept, and reads along.
 func TestLogs_FloodFillsNothing(t *testing.T) {
 	h := newHost(t)
 	d := h.open()
-	spec := h.spec("a", fmt.Sprintf("seq -w 1 %d; printf 'the \\377 end\\n'", floodLines))
+	spec := h.spec("a", fmt.Sprintf("seq -w 1 %d; printf 'the \\377 end\\n'", floodLines()))
 	spec.CPUPercent = 200
 	if _, err := d.Launch(t.Context(), spec); err != nil {
 		t.Fatal(err)
@@ -42,11 +43,12 @@ func TestLogs_FloodFillsNothing(t *testing.T) {
 		parts++
 	}
 	t.Logf("%d parts, %d bytes were dropped before they were read", parts, skipped)
-	if want := int64(8*floodLines + len("the ? end\n")); place != want {
+	if want := 8*floodLines() + int64(len("the ? end\n")); place != want {
 		t.Errorf("it ends at %d, want %d", place, want)
 	}
 	m := await(t, d, spec.Machine, exited)
-	if len(m.Output) > driver.OutputLimit || !utf8.ValidString(m.Output) || !strings.HasSuffix(m.Output, "8000000\nthe \uFFFD end\n") {
+	last := fmt.Sprint(floodLines(), "\nthe \uFFFD end\n")
+	if len(m.Output) > driver.OutputLimit || !utf8.ValidString(m.Output) || !strings.HasSuffix(m.Output, last) {
 		t.Errorf("the output has %d bytes and ends with %q", len(m.Output), m.Output[max(0, len(m.Output)-40):])
 	}
 	kept := readLog(t, d, spec.Machine, driver.LogRead{Offset: -1, Tail: -1, Limit: 8 << 20})
@@ -54,19 +56,24 @@ func TestLogs_FloodFillsNothing(t *testing.T) {
 		t.Errorf("%d bytes are kept up to %d, wrong at %d: %q…", len(kept.Data), kept.Next(), at, kept.Data[:min(40, len(kept.Data))])
 	}
 	if used := diskUse(t, h, spec.Machine); used > 2<<20 {
-		t.Errorf("the machine's files use %d bytes of the disk after 64 MB were written", used)
+		t.Errorf("the machine's files use %d bytes of the disk after %d were written", used, place)
 	}
 	remove(t, d)
 }
 
 // differs returns where a part of the flood is not what was written there.
 func differs(part driver.LogPart) (int64, bool) {
+	end := 8 * floodLines()
+	var line []byte
 	for i, b := range part.Data {
 		at := part.Offset + int64(i)
-		if at >= 8*floodLines {
+		if at >= end {
 			break
 		}
-		if line := fmt.Sprintf("%07d\n", at/8+1); line[at%8] != b {
+		if i == 0 || at%8 == 0 {
+			line = fmt.Appendf(line[:0], "%07d\n", at/8+1)
+		}
+		if line[at%8] != b {
 			return at, false
 		}
 	}

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"syscall"
 	"testing"
 
 	"github.com/vishvananda/netlink"
@@ -15,10 +13,13 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/internal/test/isolate"
 )
 
-// TestMain runs the tests in a network namespace of their own, which ends with them. The
-// test binary is the supervisors' too.
+// TestMain runs each test in its own process and namespaces. The test binary is the supervisors' too.
+//
+// The launcher systemd works only in the namespaces of process 1. On a host that exists only for the tests,
+// MUSTER_TEST_NETNS keeps them there, one at a time.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "shim" {
 		os.Exit(nspawn.Shim(os.Args[2:], nil))
@@ -41,18 +42,20 @@ func TestMain(m *testing.M) {
 		return
 	}
 	sweepDead()
-	cmd := exec.Command(os.Args[0], os.Args[1:]...)
-	cmd.Env = append(os.Environ(), "MUSTER_TEST_NETNS=1")
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGTERM}
-	err := cmd.Run()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		os.Exit(exit.ExitCode())
+	longest := []string{"TestSystemd_SameTests", "TestDriver_Conforms", "TestSystemd", "TestVolumes_AreSeeded"}
+	os.Exit(isolate.Run(m, isolate.Options{First: longest, Around: runAndFindLeaks}))
+}
+
+// runAndFindLeaks runs a test, and fails if it leaves a goroutine.
+func runAndFindLeaks(run func() int) int {
+	if code := run(); code != 0 {
+		return code
 	}
-	if err != nil {
+	if err := goleak.Find(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+		return 1
 	}
+	return 0
 }
 
 // agent launches one machine, says how, and stays until it is killed.

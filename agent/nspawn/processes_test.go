@@ -31,7 +31,7 @@ func startProcess(t *testing.T, d *nspawn.Driver, spec driver.ProcessSpec) drive
 
 func awaitProcess(t *testing.T, d *nspawn.Driver, ref driver.ProcessRef, ok func(driver.ProcessStatus) bool) driver.ProcessStatus {
 	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	for {
 		all, err := d.ListProcesses(t.Context())
 		if err != nil {
@@ -44,7 +44,7 @@ func awaitProcess(t *testing.T, d *nspawn.Driver, ref driver.ProcessRef, ok func
 		if time.Now().After(deadline) {
 			t.Fatalf("%s does not come to the state that is waited for: %+v", ref, all)
 		}
-		time.Sleep(5 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond)
 	}
 }
 

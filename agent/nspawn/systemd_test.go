@@ -15,16 +15,22 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/internal/testhost"
 )
 
 // testBinary is this test's on a host.
 const testBinary = "/opt/nspawn.test"
 
-// onSystemd are the tests that are run again on a host of systemd's, where each machine is a unit.
-var onSystemd = []string{
-	"TestDriver_Conforms", "TestLimits_CPU", "TestLimits_Memory", "TestLimits_EveryType", "TestSurvive_AgentKilled", "TestPayload_KilledBySignal", "TestPayload_EnvironmentIsSecret", "TestLeak_FiftyLaunches", "TestVolumes_", "TestProcess_", "TestExec_", "TestInstall_", "TestHealth_", "TestService_",
-	"TestUnsaved_",
+// onSystemd are the tests that run again on a host with systemd, where each machine is a unit. Units share the network
+// of their host, so a host runs one test at a time. Each group gets a host.
+var onSystemd = map[string][]string{
+	"driver":    {"TestDriver_Conforms", "TestSurvive_AgentKilled", "TestLeak_FiftyLaunches", "TestUnsaved_"},
+	"processes": {"TestProcess_", "TestExec_", "TestHealth_", "TestService_"},
+	"limits and files": {
+		"TestLimits_CPU", "TestLimits_Memory", "TestLimits_EveryType", "TestPayload_KilledBySignal",
+		"TestPayload_EnvironmentIsSecret", "TestVolumes_", "TestInstall_",
+	},
 }
 
 func bootHost(t *testing.T, o testhost.Options) *testhost.Host {
@@ -41,7 +47,6 @@ func bootHost(t *testing.T, o testhost.Options) *testhost.Host {
 func TestSystemd(t *testing.T) {
 	h := bootHost(t, testhost.Options{})
 	for name, check := range map[string]func(*testing.T, *testhost.Host){
-		"the same tests":     sameTests,
 		"a unit":             unitAsSeen,
 		"stopped by systemd": stoppedBySystemd,
 		"supervisor killed":  unitWithoutSupervisor,
@@ -51,15 +56,25 @@ func TestSystemd(t *testing.T) {
 	t.Run("the host is shut down", func(t *testing.T) { shutDown(t, h) })
 }
 
-// sameTests runs tests of this package inside, where nspawn.Auto is systemd.
-func sameTests(t *testing.T, h *testhost.Host) {
+func TestSystemd_SameTests(t *testing.T) {
+	for group, names := range onSystemd {
+		t.Run(group, func(t *testing.T) {
+			t.Parallel()
+			runInside(t, bootHost(t, testhost.Options{}), names)
+		})
+	}
+}
+
+// runInside runs tests of this package on a host, where nspawn.Auto is systemd.
+func runInside(t *testing.T, h *testhost.Host, names []string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 16*time.Minute)
 	defer cancel()
-	cmd := h.Command(ctx, []string{"--setenv=MUSTER_TEST_NETNS=1"}, testBinary, "-test.v", "-test.timeout=15m", "-test.run=^("+strings.Join(onSystemd, "|")+")")
+	env := []string{"--setenv=MUSTER_TEST_NETNS=1", "--setenv=" + load.Variable + "=" + os.Getenv(load.Variable)}
+	cmd := h.Command(ctx, env, testBinary, "-test.v", "-test.timeout=15m", "-test.run=^("+strings.Join(names, "|")+")")
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	err := cmd.Run()
-	for _, name := range onSystemd {
+	for _, name := range names {
 		if !strings.Contains(out.String(), "--- PASS: "+name) {
 			t.Errorf("%s did not pass on it", name)
 		}
@@ -113,7 +128,7 @@ func launchInside(t *testing.T, h *testhost.Host, name, script string) driver.St
 func awaitEnding(t *testing.T, h *testhost.Host, name string) (e struct{ Reason string }) {
 	t.Helper()
 	path := filepath.Join(h.Dir, "var-tmp", name, "machines", name, "exit.json")
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(100 * time.Millisecond) {
 		text, err := os.ReadFile(path)
 		if err == nil {
 			if err := json.Unmarshal(text, &e); err != nil {
@@ -158,7 +173,7 @@ func unitAsSeen(t *testing.T, h *testhost.Host) {
 // awaitOutput repeats a command inside until it prints something.
 func awaitOutput(t *testing.T, h *testhost.Host, want string, args ...string) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(100 * time.Millisecond) {
 		out, err := h.Try(t.Context(), args...)
 		if strings.Contains(out, want) {
 			return

@@ -9,7 +9,9 @@ import (
 
 // Entries that are replaced while somebody reads are never missing, neither from what is
 // looked up nor from what is followed.
-func TestFeed_NothingIsMissedWhileItIsRefreshed(t *testing.T) {
+func TestFeed_NothingIsMissedWhileItIsRefreshed(t *testing.T) { virtually(t, readWhileRefreshing) }
+
+func readWhileRefreshing(t *testing.T) {
 	s, conn := stream(t, registration.StreamOptions{})
 	js := conn.JetStream()
 	pub := registration.NewJetStream(s, "uid-1")

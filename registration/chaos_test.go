@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -69,7 +70,7 @@ func (u *unreliable) Remove(_ context.Context, subject string, after uint64) (ui
 // Whatever the network does, and whatever others do, once both have calmed down the feed is what is
 // desired, and stays so.
 func TestFeed_ConvergesAfterChaos(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range load.Size[uint64](4, 20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			virtually(t, func(t *testing.T) { chaos(t, rand.New(rand.NewPCG(seed, 1))) })
 		})

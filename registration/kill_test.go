@@ -60,6 +60,7 @@ func (p *process) kill() {
 // A server that is killed in the middle of whatever it does: afterwards the feed is what is desired,
 // by subject, bytes, time to live and origin, and the mirror has seen the same.
 func TestFeed_SurvivesKills(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	server := spawn(t, dir, "127.0.0.1:0")
 	f, r, _ := opened(t, registration.FeedOptions{Connect: registration.ConnectOptions{URL: "nats://token@" + server.addr}})

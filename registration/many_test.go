@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -18,11 +19,11 @@ func manyDesired(n int) desired {
 	return all
 }
 
-// 10,000 entries take no goroutine each, are all refreshed in time, and are all seen.
+// Thousands of entries take no goroutine each, are all refreshed in time, and are all seen.
 func TestFeed_TenThousandEntries(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		f, r, _ := opened(t, registration.FeedOptions{})
-		all := manyDesired(10_000)
+		all := manyDesired(load.Size(2000, 10_000))
 		f.Replace(all)
 		most := 0
 		for f.Wait(ended(t)) != nil {

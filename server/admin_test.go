@@ -67,6 +67,7 @@ func opensAnything(t *testing.T, s *server.Server, key string) bool {
 }
 
 func TestAdminKey_OverStarts(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		between func(t *testing.T, dir, key string) // two starts, in the first of which the key was used
 		opens   bool                                // what the file has after the second

@@ -90,6 +90,7 @@ func sameRoots(t *testing.T, what string, got, want *auth.CA) {
 }
 
 func TestAuthority_SurvivesWhatHappensToItsFiles(t *testing.T) {
+	t.Parallel()
 	o := server.Options{DataDir: t.TempDir()}
 	first := authorityIn(t, o)
 	sameRoots(t, "the next start", authorityIn(t, o), first)
@@ -132,6 +133,7 @@ func TestAuthority_SurvivesWhatHappensToItsFiles(t *testing.T) {
 
 // Nodes trust the authority that the server uses once it listens for other machines. A backup from before has it too.
 func TestAuthority_IsInABackupFromBeforeTLS(t *testing.T) {
+	t.Parallel()
 	o := server.Options{DataDir: t.TempDir()}
 	s := open(t, o)
 	stop := run(t, s)

@@ -14,6 +14,7 @@ import (
 
 // A place that is away is a condition until a backup is there; old backups go, and nothing else.
 func TestBackup_ScheduleRetriesAndPrunes(t *testing.T) {
+	t.Parallel()
 	place := filepath.Join(t.TempDir(), "away")
 	s := open(t, server.Options{Backup: server.BackupOptions{To: place, Every: 100 * time.Millisecond, Keep: 2}})
 	defer run(t, s)()
@@ -56,6 +57,7 @@ func TestBackup_ScheduleRetriesAndPrunes(t *testing.T) {
 // A full disk of backups is freed by a lower --backup-keep, as the server's message says: old backups are removed
 // although no new one can be written.
 func TestBackup_PrunesWhenNoneCanBeWritten(t *testing.T) {
+	t.Parallel()
 	data, place := t.TempDir(), filepath.Join(t.TempDir(), "away")
 	s := open(t, server.Options{DataDir: data, Backup: server.BackupOptions{To: place, Every: 100 * time.Millisecond, Keep: 2}})
 	defer run(t, s)()
@@ -97,6 +99,7 @@ func TestBackup_PrunesWhenNoneCanBeWritten(t *testing.T) {
 
 // A trial restore runs with the settings of the original, and so writes to the same target.
 func TestBackup_RestoredCopyLeavesTheOriginalsBackups(t *testing.T) {
+	t.Parallel()
 	place := t.TempDir()
 	schedule := server.BackupOptions{To: place, Every: time.Hour, Keep: 1}
 	written := func(s *server.Server, after string) (path string) {
@@ -139,6 +142,7 @@ func TestBackup_RestoredCopyLeavesTheOriginalsBackups(t *testing.T) {
 }
 
 func TestBackup_IsWrittenWhenANodeRevealsARestore(t *testing.T) {
+	t.Parallel()
 	place := t.TempDir()
 	s := open(t, server.Options{Backup: server.BackupOptions{To: place, Every: time.Hour, Keep: 1}})
 	defer run(t, s)()

@@ -37,6 +37,7 @@ func backedUp(t *testing.T, c *client.Client, images bool) []byte {
 
 // A backup has one revision, also while others write, and a server restored from it is the same to its members.
 func TestBackup_RestoresTheServer(t *testing.T) {
+	t.Parallel()
 	s := newSecured(t, server.Options{})
 	c := s.client(s.trust(), s.admin)
 	register(t, c, "127.0.0.1", 1)
@@ -99,6 +100,7 @@ func TestBackup_RestoresTheServer(t *testing.T) {
 }
 
 func TestRestore_Refuses(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{})
 	stop := run(t, s)
 	good := backedUp(t, connect(t, s), false)

@@ -93,6 +93,7 @@ func (w *town) command(caller string) *commanded {
 
 // A command ends with the key of either side of it, and its caller is told so.
 func TestExec_EndsWithAKey(t *testing.T) {
+	t.Parallel()
 	w := newTown(t)
 	revoke := func(key string) {
 		w.must(admin, fmt.Sprintf(`mutation { revokeAccessKey(input: {id: %q}) { revision } }`, idOf(key)))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"sync"
 	"testing"
 	"time"
 
@@ -51,11 +52,15 @@ func (p *paused) Write(b []byte) (int, error) {
 
 // A session lives for as long as its ends do, whatever they send and take meanwhile.
 func TestExec_OutlastsPauses(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{PingInterval: shortPing})
 	stop := run(t, s)
 	t.Cleanup(func() { _ = stop() }) // after the cases, which run at once
 	c := connect(t, s)
 	commands := map[string]execute{
+		"ends": func(context.Context, muster.ExecRequest, client.ExecStreams) muster.ExecExited {
+			return muster.ExecExited{}
+		},
 		"quiet": func(ctx context.Context, _ muster.ExecRequest, _ client.ExecStreams) muster.ExecExited {
 			select {
 			case <-time.After(long):
@@ -81,9 +86,12 @@ func TestExec_OutlastsPauses(t *testing.T) {
 		return commands[request.Command[0]](ctx, request, streams)
 	})
 	eventually(t, "the agent has come", func() bool {
-		_, err := c.Exec(t.Context(), id, muster.ExecRequest{Command: []string{"quiet"}}, client.ExecStreams{})
+		_, err := c.Exec(t.Context(), id, muster.ExecRequest{Command: []string{"ends"}}, client.ExecStreams{})
 		return err == nil
 	})
+	// With t.Parallel, a case could start after its pause has ended.
+	var cases sync.WaitGroup
+	defer cases.Wait()
 	for name, test := range map[string]struct {
 		command string
 		stdin   io.Reader
@@ -97,16 +105,17 @@ func TestExec_OutlastsPauses(t *testing.T) {
 		"neither is taken":                      {"reads late", bytes.NewReader(make([]byte, much)), long, much},
 		"input is left over, output comes late": {"writes without reading", bytes.NewReader(make([]byte, much)), 0, much},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			out := paused{}
-			if test.pause > 0 {
-				out.until = time.After(test.pause)
-			}
-			exited, err := c.Exec(t.Context(), id, muster.ExecRequest{Command: []string{test.command}}, client.ExecStreams{Stdin: test.stdin, Stdout: &out})
-			if err != nil || exited.Code != 7 || out.Len() != test.comes {
-				t.Errorf("%d bytes came, then %+v, %v", out.Len(), exited, err)
-			}
+		cases.Go(func() {
+			t.Run(name, func(t *testing.T) {
+				out := paused{}
+				if test.pause > 0 {
+					out.until = time.After(test.pause)
+				}
+				exited, err := c.Exec(t.Context(), id, muster.ExecRequest{Command: []string{test.command}}, client.ExecStreams{Stdin: test.stdin, Stdout: &out})
+				if err != nil || exited.Code != 7 || out.Len() != test.comes {
+					t.Errorf("%d bytes came, then %+v, %v", out.Len(), exited, err)
+				}
+			})
 		})
 	}
 }

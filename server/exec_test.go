@@ -61,6 +61,7 @@ func withAgent(t *testing.T, c *client.Client, run execute) muster.InstanceID {
 }
 
 func TestExec_PassesStreamsAndTheStatusOn(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{})
 	defer run(t, s)()
 	c := connect(t, s)
@@ -102,6 +103,7 @@ func TestExec_PassesStreamsAndTheStatusOn(t *testing.T) {
 }
 
 func TestExec_EndsWithItsCaller(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{})
 	defer run(t, s)()
 	c := connect(t, s)
@@ -137,6 +139,7 @@ func TestExec_EndsWithItsCaller(t *testing.T) {
 }
 
 func TestExec_Refuses(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{})
 	defer run(t, s)()
 	c := connect(t, s)

@@ -150,6 +150,7 @@ func (w *town) signedIn(name string) string {
 }
 
 func TestStreams_GoOnWithinAnOverlap(t *testing.T) {
+	t.Parallel()
 	w := newTown(t)
 	key := w.key("VIEWER", "")
 	conn := w.watching(key, everything)
@@ -168,6 +169,7 @@ func TestStreams_GoOnWithinAnOverlap(t *testing.T) {
 // Failures of one address are told so after a few of them, are not in the audit one by
 // one, and do not affect other addresses.
 func TestThrottle_ByAddress(t *testing.T) {
+	t.Parallel()
 	w := newTown(t)
 	const burst = 10 // as auth.ThrottleOptions has it
 	stranger, neighbour := caller{w.keys["a foreign cluster's key"], "127.2.0.1"}, caller{w.keys["a foreign cluster's key"], "127.2.0.2"}

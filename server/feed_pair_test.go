@@ -100,6 +100,7 @@ func shareable(address string, priority int, ttl time.Duration) muster.RegisterI
 // Of two clusters with one stream one leaves permanently: what only it had is removed when its time to live has
 // passed, what both had stays as the other's, and the other's answers are complete all the time.
 func TestFeed_OfTwoClustersOneGoesAway(t *testing.T) {
+	t.Parallel()
 	url := sharedNATS(t)
 	leaving, leavingUID, leave := sharing(t, url)
 	staying, stayingUID, _ := sharing(t, url)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestFeed_HealthNamesAnUnsuitableStream(t *testing.T) {
+	t.Parallel()
 	for want, config := range map[string]jetstream.StreamConfig{
 		"another stream, FOREIGN,": {Name: "FOREIGN", Subjects: []string{feedwire.Prefix + ".>"}},
 		"REGISTRATION cannot hold": {Name: "REGISTRATION", Subjects: []string{"orders.>"}},

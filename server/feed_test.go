@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/testport"
 	"github.com/muster-cloud/muster/internal/textfile/texttest"
 	feedwire "github.com/muster-cloud/muster/registration"
 	"github.com/muster-cloud/muster/server"
@@ -23,12 +23,7 @@ import (
 // openWithFeed opens a server with an embedded NATS server that other clients can reach.
 func openWithFeed(t *testing.T, dir string) (*server.Server, string) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := l.Addr().String()
-	_ = l.Close()
+	address := testport.Address(t)
 	token := filepath.Join(dir, "token")
 	if err := os.WriteFile(token, texttest.Windows("s3cret\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -80,6 +75,7 @@ func (f *feedReader) held() []feedwire.Message {
 }
 
 func TestFeed_PublishesOwnAndFollowsOthers(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s, url := openWithFeed(t, dir)
 	stop := run(t, s)
@@ -155,6 +151,7 @@ func discovered(t *testing.T, s *server.Server) {
 
 // With include=unhealthy, Prometheus also gets unhealthy services with their health.
 func TestDiscovery_IncludesWhatIsUnwell(t *testing.T) {
+	t.Parallel()
 	w := newTown(t)
 	w.must(admin, fmt.Sprintf(`mutation { deployService(input: {instanceId: %q, name: "exporter", command: ["x"], port: 9100, publish: {port: 30099}, registerWhenStable: [
 		{cluster: "prod", protocol: "prometheus"}]}) { service { id } } }`, w.ids["own instance"]))
@@ -200,6 +197,7 @@ func damage(t *testing.T, feed *feedReader, url string, c *client.Client) {
 }
 
 func TestFeed_GoesOnWithoutNATS(t *testing.T) {
+	t.Parallel()
 	s, err := server.Open(t.Context(), server.Options{
 		DataDir: t.TempDir(), Listen: "127.0.0.1:0", Keyless: true, Logger: slog.New(slog.DiscardHandler),
 		Feed: server.FeedOptions{Publish: "jetstream", URL: "nats://127.0.0.1:1"},

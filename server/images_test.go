@@ -40,6 +40,7 @@ func tree(t *testing.T, name string, size int) []byte {
 }
 
 func TestServer_ImportRefuses(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := open(t, server.Options{DataDir: dir, Images: archive.Limits{Unpacked: 1 << 20}})
 	defer run(t, s)()
@@ -92,6 +93,7 @@ func TestServer_ImportRefuses(t *testing.T) {
 }
 
 func TestServer_ImportsOfOneNameAtOnce(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{})
 	defer run(t, s)()
 	c := connect(t, s)
@@ -126,6 +128,7 @@ func TestServer_ImportsOfOneNameAtOnce(t *testing.T) {
 }
 
 func TestServer_SendsAnArchiveInParts(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{})
 	defer run(t, s)()
 	c := connect(t, s)
@@ -161,6 +164,7 @@ func TestServer_SendsAnArchiveInParts(t *testing.T) {
 }
 
 func TestServer_AnUploadThatFailsAtItsSourceImportsNothing(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{})
 	defer run(t, s)()
 	c := connect(t, s)
@@ -180,6 +184,7 @@ func (f failing) Read([]byte) (int, error) { return 0, f.err }
 
 // A stop does not wait for who reads an archive slowly, or sends one.
 func TestServer_StopEndsTransfers(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{})
 	stop := run(t, s)
 	c := connect(t, s)
@@ -226,6 +231,7 @@ func TestServer_StopEndsTransfers(t *testing.T) {
 
 // A transfer ends when its access key becomes invalid.
 func TestImages_TransfersEndWithTheirKey(t *testing.T) {
+	t.Parallel()
 	w := newTown(t)
 	revoke := func(key string) {
 		w.must(admin, fmt.Sprintf(`mutation { revokeAccessKey(input: {id: %q}) { revision } }`, idOf(key)))
@@ -291,6 +297,7 @@ func TestImages_TransfersEndWithTheirKey(t *testing.T) {
 }
 
 func TestServer_SweepsWhatNoImageNeeds(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := open(t, server.Options{DataDir: dir})
 	stop := run(t, s)

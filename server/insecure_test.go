@@ -7,6 +7,7 @@ import (
 )
 
 func TestOptions_InsecureAt(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		o    server.Options
 		want string

@@ -94,7 +94,7 @@ func (w *town) populate() {
 	w.keys["a foreign cluster's key"] = auth.Key{ID: "k-1", Secret: auth.NewSecret()}.Text()
 	w.keys["a revoked key"] = w.key("ADMIN", "")
 	w.must(admin, fmt.Sprintf(`mutation { revokeAccessKey(input: {id: %q}) { accessKey { id } } }`, idOf(w.keys["a revoked key"])))
-	w.keys["an expired key"] = w.key("ADMIN", fmt.Sprintf(`, expiresAt: %q`, time.Now().Add(200*time.Millisecond).Format(time.RFC3339Nano)))
+	w.keys["an expired key"] = w.createExpiringKey()
 	eventually(w.t, "the key has expired", func() bool { return w.ask("an expired key", `{ __typename }`).status == http.StatusUnauthorized })
 	_, w.keys["a spent sign-in code"], _ = strings.Cut(w.must(admin, `mutation { createSignIn(input: {}) { path } }`, "createSignIn", "path"), "#")
 	if a := w.http(caller{}, "POST", "/sign-in", `{"code": "`+w.keys["a spent sign-in code"]+`"}`); a.status != http.StatusOK {
@@ -103,6 +103,21 @@ func (w *town) populate() {
 	for name, id := range map[string]string{"own": "a1", "foreign": "b1"} {
 		w.ids[name+" instance"] = w.launch(id)
 		w.ids[name+" service"] = w.service(w.ids[name+" instance"], map[string]string{"own": "inside", "foreign": "outside"}[name])
+	}
+}
+
+// createExpiringKey returns a key that expires soon. On a busy machine, the request can take longer than that.
+func (w *town) createExpiringKey() string {
+	const create = `mutation { createAccessKey(input: {name: "expired", role: ADMIN, expiresAt: %q}) { text } }`
+	for life := 50 * time.Millisecond; ; life *= 2 {
+		end := time.Now().Add(life)
+		a := w.ask(admin, fmt.Sprintf(create, end.Format(time.RFC3339Nano)))
+		if a.code == "" {
+			return a.data["createAccessKey"].(map[string]any)["text"].(string)
+		}
+		if time.Now().Before(end) {
+			w.t.Fatalf("create a key: %+v", a)
+		}
 	}
 }
 

@@ -100,6 +100,7 @@ func (m *moving) follow(s *server.Server, secure bool) {
 
 // A node that joined over loopback gets a certificate once its server has TLS, and does without when it has none again.
 func TestMove_ToTLSAndBack(t *testing.T) {
+	t.Parallel()
 	m := &moving{t: t, dir: t.TempDir(), of: t.TempDir()}
 	m.listen(false, m.join)
 	m.listen(true, func(s *server.Server) { m.follow(s, true) })

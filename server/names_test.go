@@ -116,6 +116,7 @@ func (w *town) answer(caller, operation string) string {
 func mentions(text, id string) bool { return regexp.MustCompile(`\b` + id + `\b`).MatchString(text) }
 
 func TestNames_EveryIDOfTheSchemaTakesAName(t *testing.T) {
+	t.Parallel()
 	schema, calls, w := parsedSchema(t), namedCalls(), newTown(t)
 	for _, definition := range schema.Types {
 		for _, field := range definition.Fields {
@@ -156,6 +157,7 @@ func TestNames_EveryIDOfTheSchemaTakesAName(t *testing.T) {
 }
 
 func TestNames_ANewSubscriberGetsThePresentHolder(t *testing.T) {
+	t.Parallel()
 	w := newTown(t)
 	for _, path := range []string{"healthChanges.filter.instanceId", "serviceChanges.filter.instanceId"} {
 		for range 2 {
@@ -169,6 +171,7 @@ func TestNames_ANewSubscriberGetsThePresentHolder(t *testing.T) {
 }
 
 func TestNames_ExecAndRegistrarsStayInTheirScope(t *testing.T) {
+	t.Parallel()
 	w := newTown(t)
 	own, foreign := w.create("instance", "web", "a1"), w.create("instance", "web", "b1")
 	for caller, both := range map[string]bool{admin: true, scopedOperator: false} {
@@ -189,6 +192,7 @@ func TestNames_ExecAndRegistrarsStayInTheirScope(t *testing.T) {
 }
 
 func TestCursors_EveryListRefusesThoseOfOthers(t *testing.T) {
+	t.Parallel()
 	w := newTown(t)
 	began := w.must(admin, `{ serverInfo { cursor } }`, "serverInfo", "cursor")
 	if got := w.http(w.fresh(admin), "PUT", "/images/a1", string(tree(t, "a", 1))); got.code != "" {

@@ -17,10 +17,12 @@ import (
 
 	"github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
+
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
-// oddRequests is how many requests with odd input are made, by dice of one seed.
-const oddRequests, oddSeed = 4000, 7
+// oddSeed determines the requests with odd input.
+const oddSeed = 7
 
 // Whatever a caller sends is the caller's mistake, if it is one: never INTERNAL, and no
 // error in the log.
@@ -43,6 +45,7 @@ func TestOddInput_IsNoFaultOfTheServer(t *testing.T) {
 	for range 10 { // what agents say is the longest
 		fields = append(fields, schema.Mutation.Fields.ForName("reportInstances"), schema.Mutation.Fields.ForName("registerNode"))
 	}
+	oddRequests := load.Size(1000, 4000)
 	codes := map[string]int{}
 	for k := range oddRequests {
 		f := fields[o.r.IntN(len(fields))]

@@ -27,6 +27,7 @@ func quick(listen string) server.Options {
 }
 
 func TestServer_AsksItsOwnPort(t *testing.T) {
+	t.Parallel()
 	for listen, host := range map[string]string{
 		"127.0.0.1:0": "127.0.0.1", "[::1]:0": "::1", "0.0.0.0:0": "127.0.0.1", ":0": "127.0.0.1", "[::]:0": "::1", "localhost:0": "localhost",
 	} {
@@ -72,6 +73,7 @@ func clientAt(t *testing.T, addr, key string) *client.Client {
 }
 
 func TestServer_PostponesExpiryWhileItsPortDoesNotAnswer(t *testing.T) {
+	t.Parallel()
 	s := open(t, quick(""))
 	defer run(t, s)()
 	c := clientAt(t, s.Addr().String(), "")

@@ -55,6 +55,7 @@ func ways() map[string]way {
 
 // Every route that is served has a rule here, and every rule its route.
 func TestMatrix_Routes(t *testing.T) {
+	t.Parallel()
 	w := newTown(t)
 	rules := ways()
 	for pattern := range rules {
@@ -99,6 +100,7 @@ func (w *town) checkRoute(t *testing.T, rule way, name string) {
 }
 
 func TestMatrix_CommandsInInstancesOutsideOfAScope(t *testing.T) {
+	t.Parallel()
 	w := newTown(t)
 	for object, want := range map[string]muster.Code{"own instance": muster.Conflict, "foreign instance": muster.NotFound} {
 		c, err := client.New(client.Options{URL: w.URL(), Key: w.keys[scopedOperator]})

@@ -70,6 +70,7 @@ func checkHeaders(t *testing.T, h http.Header) {
 }
 
 func TestRoutes_SayWhatTheirAnswersAre(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{})
 	defer run(t, s)()
 	for _, pattern := range append(s.Patterns(), "GET /nothing", "DELETE /sign-in", "OPTIONS /images/{name}") {
@@ -97,6 +98,7 @@ func TestRoutes_SayWhatTheirAnswersAre(t *testing.T) {
 }
 
 func TestRoutes_KeysAreNotKept(t *testing.T) {
+	t.Parallel()
 	s, admin := withKeys(t)
 	post := func(pattern, body string) string {
 		t.Helper()
@@ -117,6 +119,7 @@ func TestRoutes_KeysAreNotKept(t *testing.T) {
 }
 
 func TestSignIn_Refuses(t *testing.T) {
+	t.Parallel()
 	s, _ := withKeys(t)
 	for _, test := range []struct {
 		name, body string

@@ -20,6 +20,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/testport"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -83,6 +84,7 @@ func register(t *testing.T, c *client.Client, addr string, port int) {
 }
 
 func TestServer_ServesOnlyItsHosts(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{AllowedHosts: []string{"registry.example", "fd00::7"}})
 	defer run(t, s)()
 	for _, test := range []struct {
@@ -134,6 +136,7 @@ func status(t *testing.T, addr net.Addr, path, host string) int {
 }
 
 func TestServer_RefusesConnectionsBeyondItsLimit(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{MaxConnections: 2})
 	defer run(t, s)()
 	first, second := dial(t, s), dial(t, s)
@@ -178,7 +181,9 @@ func dial(t *testing.T, s *server.Server) net.Conn {
 // eventually polls what another goroutine makes true soon.
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+	pause := time.Millisecond
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(pause) {
+		pause = min(2*pause, 100*time.Millisecond) // a long wait must not keep a processor busy
 		if ok() {
 			return
 		}
@@ -187,6 +192,7 @@ func eventually(t *testing.T, what string, ok func() bool) {
 }
 
 func TestOpen_TakesTheAddressBeforeTheData(t *testing.T) {
+	t.Parallel()
 	first := open(t, server.Options{})
 	dir := filepath.Join(t.TempDir(), "data")
 	_, err := server.Open(t.Context(), server.Options{Keyless: true, DataDir: dir, Listen: first.Addr().String(), Logger: slog.New(slog.DiscardHandler)})
@@ -199,17 +205,11 @@ func TestOpen_TakesTheAddressBeforeTheData(t *testing.T) {
 }
 
 func TestOpen_GivesTheAddressBackWhenTheDataIsRefused(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	open(t, server.Options{DataDir: dir})
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := l.Addr().String()
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	_, err = server.Open(t.Context(), server.Options{Keyless: true, DataDir: dir, Listen: address, Logger: slog.New(slog.DiscardHandler)})
+	address := testport.Address(t)
+	_, err := server.Open(t.Context(), server.Options{Keyless: true, DataDir: dir, Listen: address, Logger: slog.New(slog.DiscardHandler)})
 	if muster.CodeOf(err) != muster.Conflict {
 		t.Fatalf("a second server on the data directory got %v", err)
 	}
@@ -223,6 +223,7 @@ func TestOpen_GivesTheAddressBackWhenTheDataIsRefused(t *testing.T) {
 }
 
 func TestServer_CloseStopsARunAndGivesAllBack(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := open(t, server.Options{DataDir: dir})
 	done := make(chan error, 1)
@@ -246,6 +247,7 @@ func TestServer_CloseStopsARunAndGivesAllBack(t *testing.T) {
 }
 
 func TestServer_StopEndsSubscriptionsFirst(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{})
 	stop := run(t, s)
 	c := connect(t, s)
@@ -275,6 +277,7 @@ func TestServer_StopEndsSubscriptionsFirst(t *testing.T) {
 }
 
 func TestServer_StopDoesNotWaitForConnectionsThatSaidNothing(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{})
 	stop := run(t, s)
 	silent := dial(t, s)
@@ -293,6 +296,7 @@ func TestServer_StopDoesNotWaitForConnectionsThatSaidNothing(t *testing.T) {
 }
 
 func TestServer_NudgesTheAgent(t *testing.T) {
+	t.Parallel()
 	type call struct {
 		method, path string
 		body         map[string]any

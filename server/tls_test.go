@@ -204,6 +204,7 @@ func launchOn(t *testing.T, c *client.Client, node string) {
 }
 
 func TestTLS_AgentsAreCalledAsWhoTheyAre(t *testing.T) {
+	t.Parallel()
 	s := newSecured(t, server.Options{})
 	admin := s.client(s.trust(), s.admin)
 	one, err := s.join("one", s.token(admin))
@@ -238,6 +239,7 @@ func TestTLS_AgentsAreCalledAsWhoTheyAre(t *testing.T) {
 }
 
 func TestTLS_TokensAreForOneMachine(t *testing.T) {
+	t.Parallel()
 	s := newSecured(t, server.Options{})
 	token := s.token(s.client(s.trust(), s.admin))
 	if _, err := s.join("one", token); err != nil {
@@ -316,6 +318,7 @@ func (s *secured) presented(name string) *x509.Certificate {
 }
 
 func TestTLS_RenewsUnderALiveStream(t *testing.T) {
+	t.Parallel()
 	const day = 24 * time.Hour
 	began := time.Now().Add(-21 * day)
 	s := newSecured(t, server.Options{Now: func() time.Time { return began }})
@@ -339,6 +342,7 @@ func TestTLS_RenewsUnderALiveStream(t *testing.T) {
 }
 
 func TestTLS_ChangesItsAuthorityUnderLiveStreams(t *testing.T) {
+	t.Parallel()
 	s := newSecured(t, server.Options{})
 	old := s.trust()
 	admin := s.client(old, s.admin)
@@ -402,6 +406,7 @@ func (w warnings) Handle(_ context.Context, r slog.Record) error {
 }
 
 func TestTLS_NoBeatFailsWhileAuthoritiesChange(t *testing.T) {
+	t.Parallel()
 	s := newSecured(t, server.Options{HeartbeatInterval: time.Second})
 	admin := s.client(s.trust(), s.admin)
 	seen := warnings{slog.DiscardHandler, new(atomic.Int64), new(atomic.Value)}
@@ -471,6 +476,7 @@ func ownPair(t *testing.T, dir, name string) *x509.Certificate {
 }
 
 func TestTLS_ACertificateOfOnesOwn(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	first := ownPair(t, dir, "registry.example")
 	s := newSecured(t, server.Options{TLSCert: filepath.Join(dir, "own.crt"), TLSKey: filepath.Join(dir, "own.key")})
@@ -498,6 +504,7 @@ func TestTLS_ACertificateOfOnesOwn(t *testing.T) {
 }
 
 func TestTLS_RefusesKeysThatEverybodyReads(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	ownPair(t, dir, "registry.example")
 	o := server.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", TLSCert: filepath.Join(dir, "own.crt"), TLSKey: filepath.Join(dir, "own.key"), Logger: slog.New(slog.DiscardHandler)}
@@ -516,6 +523,7 @@ func TestTLS_RefusesKeysThatEverybodyReads(t *testing.T) {
 }
 
 func TestTLS_AnAuthorityThatDoesNotFit(t *testing.T) {
+	t.Parallel()
 	o := server.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", TLS: true, Logger: slog.New(slog.DiscardHandler)}
 	s, err := server.Open(t.Context(), o)
 	if err != nil {
@@ -563,6 +571,7 @@ func TestTLS_AnAuthorityThatDoesNotFit(t *testing.T) {
 
 // Programs on the same machine need no certificate, on the very port.
 func TestTLS_LoopbackMayDoWithout(t *testing.T) {
+	t.Parallel()
 	s := newSecured(t, server.Options{})
 	plain, err := client.New(client.Options{URL: "http://" + s.Addr().String(), Key: s.admin})
 	if err != nil {

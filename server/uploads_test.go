@@ -15,6 +15,7 @@ import (
 )
 
 func TestUploads_OnlyTheNodeOfAServiceGetsThem(t *testing.T) {
+	t.Parallel()
 	w := newTown(t)
 	w.must(node, strings.Replace(registration("a1", w.ids["own uid"]), "images:", `features: "uploads", images:`, 1))
 	c, content := w.client(w.keys[scopedOperator]), tree(t, "a", 1000)
@@ -49,6 +50,7 @@ func TestUploads_OnlyTheNodeOfAServiceGetsThem(t *testing.T) {
 }
 
 func TestUploads_TheLimitIsNamed(t *testing.T) {
+	t.Parallel()
 	s := open(t, server.Options{MaxUpload: 1000})
 	defer run(t, s)()
 	c, content := connect(t, s), tree(t, "a", 1000)
@@ -62,6 +64,7 @@ func TestUploads_TheLimitIsNamed(t *testing.T) {
 }
 
 func TestUploads_APausedOneIsOnTheDiskAndBlocksNoOther(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := open(t, server.Options{DataDir: dir})
 	defer run(t, s)()
@@ -95,6 +98,7 @@ func TestUploads_APausedOneIsOnTheDiskAndBlocksNoOther(t *testing.T) {
 }
 
 func TestUploads_ABackupNamesWhatItLacks(t *testing.T) {
+	t.Parallel()
 	check := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
 // dice makes requests, most of them valid, and the others wrong in one or two ways.
@@ -153,7 +154,7 @@ func transcript(t *testing.T, seed uint64, w way, shortcuts bool) (said []string
 // A server with shortcuts and one without get the same requests. They answer with the same bytes, and end with the same
 // state and audit.
 func TestShortcuts_AreTheSameAsGqlgen(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range load.Size[uint64](2, 4) {
 		w := []way{overHTTP, overSockets}[seed%2]
 		want, none := transcript(t, seed, w, false)
 		got, taken := transcript(t, seed, w, true)

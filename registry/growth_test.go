@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
 )
@@ -137,10 +138,14 @@ func costs(t *testing.T, nodes int) map[string]int64 {
 	return all
 }
 
+// manyNodes returns the size of the cluster that is compared with one of 100 nodes.
+func manyNodes() int { return load.Size(1000, 10_000) }
+
 func TestGrowth_NoOperationCostsMoreInALargeCluster(t *testing.T) {
-	small, large := costs(t, 100), costs(t, 10_000)
+	small, large := costs(t, 100), costs(t, manyNodes())
 	for _, name := range slices.Sorted(maps.Keys(small)) {
-		if t.Logf("%s: %d among 100 nodes, %d among 10,000", name, small[name], large[name]); large[name]*2 > small[name]*3 {
+		t.Logf("%s: %d among 100 nodes, %d among %d", name, small[name], large[name], manyNodes())
+		if large[name]*2 > small[name]*3 {
 			t.Errorf("%s has grown by more than 1.5 times", name)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/test/load"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
 )
@@ -33,7 +34,7 @@ type publishers struct {
 // TestPublishPolicy_FollowsChanges: evaluating only the affected services gives the same entries as evaluating all, at
 // any time, and the feed gets the same entries by differences.
 func TestPublishPolicy_FollowsChanges(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range load.Size[uint64](2, 6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := &publishers{t: t, rand: rand.New(rand.NewPCG(seed, 0)), silent: make([]bool, 5)}

@@ -145,13 +145,14 @@ func rowsReadForAService(t *testing.T, services int) map[string]int64 {
 }
 
 func TestScale_CostDoesNotGrowWithTheCluster(t *testing.T) {
-	small, large := rowsRead(t, 100), rowsRead(t, 10_000)
+	small, large := rowsRead(t, 100), rowsRead(t, manyNodes())
 	maps.Copy(small, rowsReadForAService(t, 100))
-	maps.Copy(large, rowsReadForAService(t, 10_000))
+	maps.Copy(large, rowsReadForAService(t, manyNodes()))
 	for name, few := range small {
-		t.Logf("%s reads %d rows among 100 nodes, %d among 10,000", name, few, large[name])
+		t.Logf("%s reads %d rows among 100 nodes, %d among %d", name, few, large[name], manyNodes())
 		if few == 0 || large[name]*2 > few*3 {
-			t.Errorf("%s reads %d rows among 100 nodes and %d among 10,000, want at most 1.5 times as many", name, few, large[name])
+			t.Errorf("%s reads %d rows among 100 nodes and %d among %d, want at most 1.5 times as many",
+				name, few, large[name], manyNodes())
 		}
 	}
 }

@@ -87,6 +87,7 @@ func TestDelivery_PresentThenSyncedThenLive(t *testing.T) {
 // TestDelivery_SharesOneExecution is the promise of the transport: one change and
 // 1,000 identical subscribers with 1,000 different cursors are one execution.
 func TestDelivery_SharesOneExecution(t *testing.T) {
+	t.Parallel()
 	const connections, each = 50, 20
 	f := newFixture(t, transport.Options{})
 	f.changeCluster(1000)
@@ -123,6 +124,7 @@ func TestDelivery_SharesOneExecution(t *testing.T) {
 }
 
 func TestDelivery_SharesNotWhatDiffers(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, transport.Options{Authenticate: authenticate})
 	for i, tc := range []struct{ key, query string }{
 		{"ann", `subscription { nodeChanges(initial: false) { type } }`},
@@ -292,6 +294,7 @@ func (f *fixture) connectWith(buffer int) *client {
 // TestDelivery_IsPulled: of a long replay to a client that reads nothing, no more
 // is taken out of the log than the client has room for and a little more.
 func TestDelivery_IsPulled(t *testing.T) {
+	t.Parallel()
 	bothWays(t, transport.Options{WriteStall: 300 * time.Millisecond}, func(t *testing.T, f *fixture) {
 		f.change(30_000)
 		c := f.connectWith(4 << 10)
@@ -355,6 +358,7 @@ func openFiles(t *testing.T) int {
 }
 
 func TestDelivery_AChangeWakesOnlyItsWatchers(t *testing.T) {
+	t.Parallel()
 	a := newAudience(t, 20)
 	before := a.f.handler.Stats().WakeUps
 	for range 50 {

@@ -45,6 +45,9 @@ type fixture struct {
 // newFixture starts a server, and ends it and all of its connections after the test.
 func newFixture(t testing.TB, o transport.Options) *fixture {
 	t.Helper()
+	if o.ShutdownOver == 0 {
+		o.ShutdownOver = time.Millisecond
+	}
 	f := &fixture{t: t, log: &memory{}, release: make(chan struct{})}
 	f.hub = watch.New(f.log, watch.Options{RingSize: 256})
 	f.hub.Reset(epoch, muster.Position{}, muster.Position{})

@@ -99,6 +99,7 @@ func TestPull_Ends(t *testing.T) {
 }
 
 func TestPull_SharesNothing(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, transport.Options{Limits: transport.Limits{Streams: 2}})
 	first, second := f.connect(), f.connect()
 	first.logs("a", "endless")
@@ -129,6 +130,7 @@ func TestPull_ClientCompletes(t *testing.T) {
 
 // TestPull_StalledClient sends many events to a client that does not read: events that it does not accept are not produced.
 func TestPull_StalledClient(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, transport.Options{WriteStall: 300 * time.Millisecond})
 	c := f.connect()
 	c.logs("a", "flood")

@@ -152,6 +152,7 @@ func TestWebSocket_Upgrade(t *testing.T) {
 }
 
 func TestWebSocket_ConnectionLimits(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, transport.Options{
 		Authenticate: authenticate,
 		Limits:       transport.Limits{Connections: 3, ConnectionsPerPrincipal: 1},
@@ -225,6 +226,7 @@ func TestWebSocket_CompleteCancelsAnOperation(t *testing.T) {
 }
 
 func TestWebSocket_PingsEndADeadConnection(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, transport.Options{Ping: time.Second}) // long enough for a live one to answer on a busy machine
 	live := f.connect()
 	done := make(chan string)
@@ -240,6 +242,7 @@ func TestWebSocket_PingsEndADeadConnection(t *testing.T) {
 }
 
 func TestHandler_Shutdown(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, transport.Options{ShutdownOver: 50 * time.Millisecond})
 	var clients []*client
 	for range 10 {

@@ -31,6 +31,7 @@ func archive(t *testing.T, size int64) *bytes.Buffer {
 }
 
 func TestCommands(t *testing.T) {
+	t.Parallel()
 	for _, proxy := range proxies() {
 		for name, path := range map[string]string{"at the root": "", "below a path": "/tools/muster"} {
 			t.Run(proxy+" "+name, func(t *testing.T) {
@@ -74,6 +75,7 @@ func importWithHTTP2(t *testing.T, c *cluster, u *user) {
 }
 
 func TestQuietConnections(t *testing.T) {
+	t.Parallel()
 	for _, proxy := range proxies() {
 		t.Run(proxy, func(t *testing.T) {
 			t.Parallel()
@@ -111,6 +113,7 @@ func TestQuietConnections(t *testing.T) {
 }
 
 func TestContextKeepsItsKeyToItsPath(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	u := c.behind(t, "nginx", "/muster", location, "location /other/ { proxy_pass http://127.0.0.1:9000/; }"+location)
 	u.env["MUSTER_SERVER"], u.env["MUSTER_KEY"] = "", ""
@@ -121,12 +124,14 @@ func TestContextKeepsItsKeyToItsPath(t *testing.T) {
 }
 
 func TestPathOfTheAPIBehindAGatewayForPOST(t *testing.T) {
+	t.Parallel()
 	u := newCluster(t).behind(t, "nginx", "/api",
 		location, "location = /api { limit_except POST { deny all; }", "9000/;", "9000/graphql;")
 	contains(t, u.muster(0, "node list"), "n1")
 }
 
 func TestPathOfTheAPIAlone(t *testing.T) {
+	t.Parallel()
 	u := newCluster(t).behind(t, "nginx", "/api", location, "location = /api {", "9000/;", "9000/graphql;")
 	contains(t, u.muster(0, "node list"), "n1")
 	u.start(nil, "watch").await(t, "up to date")

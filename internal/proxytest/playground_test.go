@@ -67,6 +67,7 @@ func subscribe(link string) step {
 }
 
 func TestPlayground(t *testing.T) {
+	t.Parallel()
 	ctx := browser(t)
 	const event = `"type": "(SYNCED|CHANGE|PROGRESS)"`
 	visit := func(t *testing.T, u *user, want string) {

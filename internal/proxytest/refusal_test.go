@@ -12,6 +12,7 @@ const (
 )
 
 func TestSwallowedUpgradeIsNamed(t *testing.T) {
+	t.Parallel()
 	u := newCluster(t).behind(t, "nginx", "/muster", upgradeLine, "")
 	u.muster(0, "instance launch --type NANO --wait -- idle")
 	for line, code := range map[string]int{"watch": 6, "node list --watch": 6, "logs i-1": 6, "exec i-1 -- idle": 125} {
@@ -20,6 +21,7 @@ func TestSwallowedUpgradeIsNamed(t *testing.T) {
 }
 
 func TestWaitNeedsNoWebSocket(t *testing.T) {
+	t.Parallel()
 	for name, line := range map[string]string{"swallowed": "", "forbidden": "if ($http_upgrade) { return 403; }"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -37,6 +39,7 @@ func TestWaitNeedsNoWebSocket(t *testing.T) {
 }
 
 func TestRefusalsOfAProxyAreExplained(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	for _, tc := range []struct {
 		name, line, replacement string
@@ -64,6 +67,7 @@ func TestRefusalsOfAProxyAreExplained(t *testing.T) {
 }
 
 func TestLimitOfAProxyIsExplained(t *testing.T) {
+	t.Parallel()
 	u := newCluster(t).behind(t, "nginx", "/muster", "client_max_body_size 0;", "")
 	contains(t, u.piped(archive(t, 16<<20), 1, "image import large -"), "client_max_body_size")
 	app := write(t, t.TempDir(), "app.tar", archive(t, 16<<20).String())
@@ -71,6 +75,7 @@ func TestLimitOfAProxyIsExplained(t *testing.T) {
 }
 
 func TestStoppedServerIsExplained(t *testing.T) {
+	t.Parallel()
 	for _, proxy := range proxies() {
 		t.Run(proxy, func(t *testing.T) {
 			t.Parallel()

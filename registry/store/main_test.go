@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	testload "github.com/muster-cloud/muster/internal/test/load"
 )
 
 // TestMain lets the test binary be the process that a test kills.
@@ -13,5 +15,6 @@ func TestMain(m *testing.M) {
 		victim(dir, os.Getenv(victimPoint))
 		return
 	}
+	testload.ShortenProperties()
 	goleak.VerifyTestMain(m)
 }

@@ -42,6 +42,7 @@ func newBackend(t *testing.T) *backend {
 // TestNginx_FollowsTheFeed has a real nginx balance between what is registered while that
 // changes: no request of many fails, and each change takes effect.
 func TestNginx_FollowsTheFeed(t *testing.T) {
+	t.Parallel()
 	s := serve(t)
 	first, second := newBackend(t), newBackend(t)
 	s.register(first.RegisterInput)

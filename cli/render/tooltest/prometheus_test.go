@@ -18,6 +18,7 @@ import (
 // TestPrometheus_ScrapesWhatTheFeedNames has a real Prometheus ask the server, read the
 // file that is kept beside it, and scrape what both name, until that is gone.
 func TestPrometheus_ScrapesWhatTheFeedNames(t *testing.T) {
+	t.Parallel()
 	s := serve(t)
 	target := newBackend(t).RegisterInput
 	target.Protocol, target.Annotations = "metrics", muster.Map{"prometheus.io/scrape": "true", "prometheus.io/path": "/stats", "zone": "ä \"1\""}

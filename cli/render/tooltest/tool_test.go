@@ -14,15 +14,13 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// many is the number of entries in a large cloud.
-const many = 10_000
-
-// load returns the registered entries, once for each protocol of the templates.
-type load struct {
+// sample has the registered entries, once for each protocol of the templates.
+type sample struct {
 	name    string
 	entries []muster.RegisterInput // of web, without a protocol
 	want    []string               // places that are in every file
@@ -32,8 +30,9 @@ func web(address string, annotations muster.Map) muster.RegisterInput {
 	return muster.RegisterInput{Cluster: "prod", Service: "web", Address: address, Port: new(8080), Annotations: annotations}
 }
 
-func loads() []load {
-	all := load{name: "10,000", want: []string{"10.0.0.0:8080", "10.0.39.15:8080"}}
+func samples() []sample {
+	many := load.Size(1100, 10_000)
+	all := sample{name: "many", want: []string{"10.0.0.0:8080", load.Size("10.0.4.75:8080", "10.0.39.15:8080")}}
 	for n := range many {
 		all.entries = append(all.entries, web(fmt.Sprintf("10.0.%d.%d", n>>8, n&255), nil))
 	}
@@ -42,7 +41,7 @@ func loads() []load {
 			"note": text, "weight": text, "prometheus.io/scrape": "true", "prometheus.io/path": text, "version": text, "odd-key": text,
 		})
 	}
-	return []load{
+	return []sample{
 		{name: "none"},
 		{name: "one", entries: []muster.RegisterInput{web("10.0.0.1", muster.Map{"weight": "7", "note": "the first"})}, want: []string{"10.0.0.1:8080"}},
 		{name: "IPv6", entries: []muster.RegisterInput{web("2001:db8::5", nil), web("::ffff:10.0.0.7", nil), web("10.0.0.1", nil)}, want: []string{
@@ -62,7 +61,7 @@ func loads() []load {
 	}
 }
 
-func (l load) over(protocol string) []muster.RegisterInput {
+func (l sample) over(protocol string) []muster.RegisterInput {
 	out := make([]muster.RegisterInput, len(l.entries))
 	for i, e := range l.entries {
 		e.Protocol = protocol
@@ -71,8 +70,8 @@ func (l load) over(protocol string) []muster.RegisterInput {
 	return out
 }
 
-// holds wants every place of a load in a text, and nothing that a stranger smuggled in.
-func (l load) holds(t *testing.T, text string) {
+// holds wants every place of a sample in a text, and nothing that a stranger smuggled in.
+func (l sample) holds(t *testing.T, text string) {
 	t.Helper()
 	for _, place := range l.want {
 		if !strings.Contains(text, place) {
@@ -86,9 +85,10 @@ func (l load) holds(t *testing.T, text string) {
 	}
 }
 
-// TestExamples_AreAccepted has each tool read what its template makes of each load.
+// TestExamples_AreAccepted has each tool read what its template makes of each sample.
 func TestExamples_AreAccepted(t *testing.T) {
-	for _, l := range loads() {
+	t.Parallel()
+	for _, l := range samples() {
 		t.Run(l.name, func(t *testing.T) {
 			s := serve(t)
 			s.register(l.over("http")...)
@@ -104,8 +104,9 @@ func TestExamples_AreAccepted(t *testing.T) {
 
 // TestMetrics_AreAccepted has Prometheus' own checker read what the server and a render tell of themselves.
 func TestMetrics_AreAccepted(t *testing.T) {
+	t.Parallel()
 	s := serve(t)
-	s.register(load{entries: []muster.RegisterInput{web("10.0.0.1", nil), web("2001:db8::5", muster.Map{"note": `"quoted" \ ü`})}}.over("http")...)
+	s.register(sample{entries: []muster.RegisterInput{web("10.0.0.1", nil), web("2001:db8::5", muster.Map{"note": `"quoted" \ ü`})}}.over("http")...)
 	file := filepath.Join(s.dir, `odd "name" \ ü.conf`)
 	ours := filepath.Join(s.dir, "render.prom")
 	s.muster(0, "render", "-t", example("nginx.tmpl"), "-o", file, "--metrics-file", ours)
@@ -156,7 +157,7 @@ func (s *site) ask(path string) string {
 }
 
 // targets writes the file for file_sd and has Prometheus' own checker read it.
-func (s *site) targets(l load) {
+func (s *site) targets(l sample) {
 	s.t.Helper()
 	path := filepath.Join(s.dir, "targets.json")
 	s.muster(0, "registration", "prometheus", "-o", path, "--protocol", "metrics")

@@ -14,6 +14,7 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 
 	"github.com/muster-cloud/muster/internal/compat/schema"
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
 // TestAudit_SchemaChanges compares the rules of `make compat` with those of graphql-js, on
@@ -50,7 +51,7 @@ directive @mark(level: Int = 1, text: String) repeatable on FIELD | QUERY | FRAG
 func compareChanges(t *testing.T, random *rand.Rand, text string, kinds map[string]int) {
 	t.Helper()
 	var pairs [][2]string
-	for n := 0; len(pairs) < 160; n++ {
+	for n := random.IntN(100); len(pairs) < load.Size(56, 160); n++ {
 		after := mutate(random, n, text)
 		if _, err := gqlparser.LoadSchema(&ast.Source{Input: after}); err == nil && after != text {
 			pairs = append(pairs, [2]string{text, after}, [2]string{after, text})
@@ -68,13 +69,19 @@ func compareChanges(t *testing.T, random *rand.Rand, text string, kinds map[stri
 	if err := json.Unmarshal([]byte(node(t, "changes.mjs", file)), &reference); err != nil {
 		t.Fatal(err)
 	}
+	schemas := map[string]*ast.Schema{}
+	for _, pair := range pairs {
+		if schemas[pair[0]] == nil {
+			schemas[pair[0]] = parsed(t, pair[0])
+		}
+	}
 	for n, pair := range pairs {
 		var want, got []string
 		for _, c := range reference[n] {
 			want = append(want, c.Type+" "+c.Description)
 			kinds[c.Type]++
 		}
-		for _, c := range schema.Changes(parsed(t, pair[0]), parsed(t, pair[1])) {
+		for _, c := range schema.Changes(schemas[pair[0]], schemas[pair[1]]) {
 			got = append(got, c.Type+" "+c.Description)
 		}
 		slices.Sort(want)

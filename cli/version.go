@@ -6,22 +6,17 @@ import (
 	"io"
 	"runtime"
 	"runtime/debug"
-	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/mod/module"
-	"golang.org/x/mod/semver"
-)
 
-// sourceVersion is the version of builds from a checkout that is no tagged release.
-const sourceVersion = "0.1.0"
+	"github.com/muster-cloud/muster/internal/buildversion"
+)
 
 // packageVersion is the VERSION of `make package`; empty: none was given. The linker sets it, so it cannot be a
 // constant.
 var packageVersion string
 
-// version returns the version of this program: packageVersion, else the version that Go records for
-// `go install …@VERSION` or a build of a tagged commit, else sourceVersion.
+// version returns the version of this program: packageVersion, else that of its source.
 func version() string { return readBuildInfo().Version }
 
 // buildInfo is the output of `muster version`.
@@ -34,30 +29,15 @@ type buildInfo struct {
 }
 
 func readBuildInfo() buildInfo {
-	info := buildInfo{
-		Version: cmp.Or(packageVersion, sourceVersion), Go: runtime.Version(),
+	build, _ := debug.ReadBuildInfo()
+	source := buildversion.Of(build)
+	return buildInfo{
+		Version:  cmp.Or(packageVersion, source.Version),
+		Commit:   source.Commit,
+		Modified: source.Modified,
+		Go:       runtime.Version(),
 		Platform: runtime.GOOS + "/" + runtime.GOARCH,
 	}
-	build, ok := debug.ReadBuildInfo()
-	if !ok {
-		return info
-	}
-	recorded, _, _ := strings.Cut(build.Main.Version, "+") // +dirty marks changes, which are in vcs.modified
-	switch {
-	case module.IsPseudoVersion(recorded): // has the commit also where there is no checkout
-		info.Commit, _ = module.PseudoVersionRev(recorded)
-	case semver.IsValid(recorded) && packageVersion == "":
-		info.Version = strings.TrimPrefix(recorded, "v")
-	}
-	for _, setting := range build.Settings {
-		switch setting.Key {
-		case "vcs.revision":
-			info.Commit = setting.Value
-		case "vcs.modified":
-			info.Modified = setting.Value == "true"
-		}
-	}
-	return info
 }
 
 func (i buildInfo) String() string {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -130,7 +131,7 @@ func (l units) start(ctx context.Context, m machine, r record, to handover) (*os
 	// The unit of the machine's previous start may take a moment to disappear.
 	err = callSystemd(ctx, func(ctx context.Context, conn *systemd.Conn) error {
 		return poll(ctx, func() (bool, error) {
-			_, err := conn.StartTransientUnitContext(ctx, r.Unit, "fail", properties, nil)
+			err := startAsDependency(ctx, conn, r.Unit, properties)
 			if isUnitThere(err) {
 				return false, nil
 			}
@@ -141,6 +142,25 @@ func (l units) start(ctx context.Context, m machine, r record, to handover) (*os
 		return nil, fmt.Errorf("have systemd start %s: %w", r.Unit, err)
 	}
 	return nil, nil
+}
+
+// startAsDependency creates and starts a unit that refuses `systemctl restart`. A restart would end the instance for
+// good, because only the agent can prepare a start. RefuseManualStart= also applies to the first start, unless another
+// unit requires this one. That other unit does nothing and disappears at once.
+func startAsDependency(ctx context.Context, conn *systemd.Conn, name string, properties []systemd.Property) error {
+	unit := systemd.PropertyCollection{
+		Name:       name,
+		Properties: append(slices.Clip(properties), property("RefuseManualStart", true)),
+	}
+	starter := []systemd.Property{
+		systemd.PropDescription("start of a muster instance"),
+		systemd.PropType("oneshot"),
+		systemd.PropExecStart([]string{"/bin/true"}, false),
+		systemd.PropRequires(name),
+		property("CollectMode", "inactive-or-failed"),
+	}
+	_, err := conn.StartTransientUnitAux(ctx, "start-"+name, "fail", starter, []systemd.PropertyCollection{unit}, nil)
+	return err
 }
 
 // process returns the properties that make the supervisor the unit's main process.

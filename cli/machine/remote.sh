@@ -1,6 +1,7 @@
 # Runs as root on a machine that is added, see doc.go. $servers are the addresses HOST:PORT of the cluster's server.
 # Lines for the caller begin with @muster; everything else is only shown if the connection fails.
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+export NEEDRESTART_SUSPEND=1 # apt may run before the rule that protects instances is installed
 umask 022
 exec 3>&1 >&2
 settings=/etc/default/muster-agent
@@ -128,6 +129,8 @@ install_program() {
 	for file in "$work"/default/*; do
 		[ -e "/etc/default/${file##*/}" ] || put 0600 "$file" "/etc/default/${file##*/}"
 	done
+	rule=/etc/needrestart/conf.d/muster.conf
+	[ -e $rule ] || put 0644 "$work/needrestart/muster.conf" $rule
 	systemctl daemon-reload
 	if ! systemctl show --property=ExecStart muster-agent | grep -q 'path=/usr/local/bin/muster '; then
 		echo "the unit $(systemctl show --value --property=FragmentPath muster-agent) starts another program: remove it"

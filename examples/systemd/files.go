@@ -4,7 +4,7 @@ package systemd
 
 import "embed"
 
-// Files contains *.service and default/*, which belongs to /etc/default.
+// Files contains *.service, default/* for /etc/default, and needrestart/* for /etc/needrestart/conf.d.
 //
-//go:embed *.service default
+//go:embed *.service default needrestart
 var Files embed.FS

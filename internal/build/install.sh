@@ -29,6 +29,8 @@ for settings in examples/systemd/default/*; do
 	path=$root/etc/default/${settings##*/}
 	[ -e "$path" ] || install -D -m 0600 "$settings" "$path"
 done
+rule=$root/etc/needrestart/conf.d/muster.conf
+[ -e "$rule" ] || install -D -m 0644 examples/systemd/needrestart/muster.conf "$rule"
 while read -r shell path; do
 	install -d "$share/${path%/*}"
 	"$native" completion "$shell" >"$share/$path"

@@ -27,6 +27,10 @@ contents:
     dst: /etc/default/muster-server
     type: config|noreplace
     file_info: {mode: 0600}
+  # As a configuration file it stays after a removal, like the instances that it protects.
+  - src: etc/needrestart/conf.d/muster.conf
+    dst: /etc/needrestart/conf.d/muster.conf
+    type: config|noreplace
   - src: _muster
     dst: /usr/share/zsh/vendor-completions/_muster
     packager: deb
@@ -44,6 +48,9 @@ scripts:
   postinstall: scripts/postinstall.sh
   preremove: scripts/preremove.sh
   postremove: scripts/postremove.sh
+
+deb:
+  compression: zstd # several times as fast as gzip; dpkg reads it from Debian 12 on
 
 rpm:
   buildhost: localhost # the same package on every machine

@@ -10,24 +10,24 @@ baseline=internal/compat/baseline
 temporary=$(mktemp -d)
 trap 'rm -rf "$temporary"' EXIT
 
-go build -o "$temporary/compat" ./internal/compat
+compat() { go run -trimpath ./internal/compat "$@"; }
 
 if [ "${1-}" = --record ]; then
 	commit=$(git rev-parse --verify "${2:?say which commit}^{commit}")
 	mkdir "$temporary/source"
 	git archive "$commit" | tar --extract --directory="$temporary/source"
-	(cd "$temporary/source" && go build -buildvcs=false -o "$temporary/muster" ./cmd/muster)
-	of=(-source "$temporary/source" -muster "$temporary/muster")
+	program=$(internal/build/released.sh "$commit")
+	of=(-source "$temporary/source" -muster "$program")
 	if [ "$(cat "$baseline/COMMIT")" != "$commit" ]; then
-		"$temporary/compat" "${of[@]}"
+		compat "${of[@]}"
 	fi
-	"$temporary/compat" "${of[@]}" -record
+	compat "${of[@]}" -record
 	echo "$commit" >"$baseline/COMMIT"
 	exit
 fi
 
-go build -buildvcs=false -o "$temporary/muster" ./cmd/muster
-"$temporary/compat" -muster "$temporary/muster"
-if [ -d internal/compat/data ]; then
-	go test ./internal/compat/data
-fi
+go test -trimpath -skip=TestBackup_OfAVolume ./internal/compat/data & # that one needs restic, and runs in make test
+status=0
+compat || status=$?
+wait $!
+exit $status

@@ -1,6 +1,6 @@
 // Command compat checks that the source tree still supports everything that an earlier release offers: GraphQL
 // operations, the command line and its output, HTTP routes, template functions and the Go API. internal/build/compat.sh
-// builds the binary and runs the check.
+// runs the check.
 //
 // The directory baseline records what the release offers. `compat -record` writes it.
 package main
@@ -11,9 +11,13 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/muster-cloud/muster/internal/compat/promise"
+	testprogram "github.com/muster-cloud/muster/internal/test/program"
 )
 
 // longest limits the duration of a check or a recording. A program that takes longer hangs.
@@ -23,9 +27,16 @@ func main() {
 	var t tree
 	flag.StringVar(&t.baseline, "baseline", "internal/compat/baseline", "directory of what the release offers")
 	flag.StringVar(&t.source, "source", ".", "directory of the Go module to check")
-	flag.StringVar(&t.binary, "muster", "bin/muster", "its muster binary")
+	flag.StringVar(&t.binary, "muster", "", "its muster binary; default: the one that the tests share")
 	record := flag.Bool("record", false, "write the baseline instead of checking it")
 	flag.Parse()
+	if t.binary == "" {
+		var err error
+		if t.binary, err = testprogram.Path(); err != nil {
+			fmt.Fprintln(os.Stderr, "compat:", err)
+			os.Exit(1)
+		}
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, longest)
@@ -44,16 +55,22 @@ func main() {
 
 // check prints each broken promise and returns an error if there are any.
 func check(ctx context.Context, t *tree) error {
-	var broken []promise.Broken
-	for _, part := range parts() {
-		began := time.Now()
-		found, err := part.check(ctx, t)
-		if err != nil {
-			return fmt.Errorf("%s: %w", part.name, err)
-		}
-		fmt.Printf("compat: %-17s %3d broken  %.1f s\n", part.name, len(found), time.Since(began).Seconds())
-		broken = append(broken, found...)
+	found := make([][]promise.Broken, len(parts()))
+	var group errgroup.Group
+	for n, part := range parts() {
+		group.Go(func() (err error) {
+			began := time.Now()
+			if found[n], err = part.check(ctx, t); err != nil {
+				return fmt.Errorf("%s: %w", part.name, err)
+			}
+			fmt.Printf("compat: %-17s %3d broken  %.1f s\n", part.name, len(found[n]), time.Since(began).Seconds())
+			return nil
+		})
 	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	broken := slices.Concat(found...)
 	for _, note := range t.notes {
 		fmt.Println("compat: new to clients of before:", note)
 	}

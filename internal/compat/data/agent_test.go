@@ -10,8 +10,10 @@ import (
 
 // TestAgent_Machines compares what an agent finds in its state directory after a restart
 // of its host: machines, the processes of services, volumes and images.
-func TestAgent_Machines(t *testing.T) {
-	dir := unpack(t)
+func TestAgent_Machines(t *testing.T) { since(t, first, compareMachines) }
+
+func compareMachines(t *testing.T, r release) {
+	dir := r.unpack(t)
 	d := nspawn.New(nspawn.Options{StateDir: filepath.Join(dir, "agent"), Launcher: nspawn.Direct, CgroupPrefix: "muster-compat"})
 	began := time.Now()
 	machines, err := d.List(t.Context())
@@ -21,7 +23,7 @@ func TestAgent_Machines(t *testing.T) {
 	for i := range machines {
 		machines[i].Ended = recorded(machines[i].Ended, began)
 	}
-	compare(t, dir, "machines", machines)
+	r.compare(t, dir, "machines", machines)
 	processes, err := d.ListProcesses(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +31,7 @@ func TestAgent_Machines(t *testing.T) {
 	for i := range processes {
 		processes[i].Ended = recorded(processes[i].Ended, began)
 	}
-	compare(t, dir, "processes", processes)
+	r.compare(t, dir, "processes", processes)
 	volumes, err := d.Volumes(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +40,7 @@ func TestAgent_Machines(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	compare(t, dir, "kept", map[string][]string{"volumes": volumes, "images": images})
+	r.compare(t, dir, "kept", map[string][]string{"volumes": volumes, "images": images})
 }
 
 // recorded returns a moment unless it is of this run: what ran ends when it is first

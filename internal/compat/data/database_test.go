@@ -16,8 +16,10 @@ import (
 
 // TestDatabase_Columns compares each column of each table before and after this version's
 // migrations. Those of a start of the server differ: see moved.
-func TestDatabase_Columns(t *testing.T) {
-	before, after := filepath.Join(unpack(t), "server"), filepath.Join(unpack(t), "server")
+func TestDatabase_Columns(t *testing.T) { since(t, first, compareColumns) }
+
+func compareColumns(t *testing.T, r release) {
+	before, after := filepath.Join(r.unpack(t), "server"), filepath.Join(r.unpack(t), "server")
 	s, err := store.Open(t.Context(), store.Options{Dir: after})
 	if err != nil {
 		t.Fatal(err)
@@ -30,8 +32,11 @@ func TestDatabase_Columns(t *testing.T) {
 		t.Fatalf("there are only %d tables", len(was))
 	}
 	for name, want := range was {
-		if len(want) == 0 {
+		if len(want) == 0 && (r == first || !mayBeEmpty(name)) {
 			t.Errorf("no %s are recorded", name)
+		}
+		if name == "server_starts" { // has gained this start
+			is[name] = is[name][:min(len(want), len(is[name]))]
 		}
 		for _, d := range differ(name, any(want), any(is[name])) {
 			t.Error(d)
@@ -39,9 +44,14 @@ func TestDatabase_Columns(t *testing.T) {
 	}
 }
 
+// mayBeEmpty reports whether a table has rows only after a failure or a restore, or with several servers.
+func mayBeEmpty(table string) bool {
+	return table == "conditions" || table == "former_epochs" || table == "feed_layout"
+}
+
 // moved reports whether a start of the server changes a column.
 func moved(table, column string) bool {
-	return table == "counter" && (column == "term" || column == "tag")
+	return table == "counter" && (column == "term" || column == "tag" || column == "file" || column == "writes")
 }
 
 // tables returns the rows of each table.
@@ -99,8 +109,10 @@ func rows(t *testing.T, db *sql.DB, table string) (all []any) {
 }
 
 // TestDatabase_Records compares the records that are loaded from the database, by column.
-func TestDatabase_Records(t *testing.T) {
-	dir := unpack(t)
+func TestDatabase_Records(t *testing.T) { since(t, first, compareRecords) }
+
+func compareRecords(t *testing.T, r release) {
+	dir := r.unpack(t)
 	s, err := store.Open(t.Context(), store.Options{Dir: filepath.Join(dir, "server")})
 	if err != nil {
 		t.Fatal(err)
@@ -113,10 +125,13 @@ func TestDatabase_Records(t *testing.T) {
 	v := reflect.ValueOf(*state)
 	for i := range v.NumField() {
 		if list := v.Field(i); list.Kind() == reflect.Slice {
+			if v.Type().Field(i).Name == "Starts" { // the last is this one
+				list = list.Slice(0, list.Len()-1)
+			}
 			loaded[v.Type().Field(i).Name] = records(list)
 		}
 	}
-	compare(t, dir, "records", loaded)
+	r.compare(t, dir, "records", loaded)
 }
 
 // records returns a list of pointers to records as their columns.

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/test/isolate"
 )
 
 var record = flag.Bool("record", false, "write what this version answers to testdata, instead of comparing it")
@@ -23,10 +25,31 @@ var record = flag.Bool("record", false, "write what this version answers to test
 // recordedAt is where the recorded cluster was: its files have absolute paths.
 const recordedAt = "/var/tmp/muster-recorded"
 
-// unpack returns a directory with the recorded ones, "server" and "agent".
-func unpack(t *testing.T) string {
+// The recorded servers call their nodes and each other at fixed addresses.
+func TestMain(m *testing.M) { os.Exit(isolate.Run(m, isolate.Options{})) }
+
+// release names a data set in testdata.
+type release string
+
+const (
+	first    release = "fc9f5b7"
+	withApps release = "e1b7151"
+)
+
+// since runs a test for the data of a release and of each later one.
+func since(t *testing.T, oldest release, test func(*testing.T, release)) {
+	all := []release{first, withApps}
+	for _, r := range all[slices.Index(all, oldest):] {
+		t.Run(string(r), func(t *testing.T) { test(t, r) })
+	}
+}
+
+func (r release) path(name string) string { return filepath.Join("testdata", string(r), name) }
+
+// unpack returns a directory with the recorded ones, such as "server" and "agent".
+func (r release) unpack(t *testing.T) string {
 	t.Helper()
-	packed, err := os.Open(filepath.Join("testdata", "cluster.tar.gz"))
+	packed, err := os.Open(r.path("cluster.tar.gz"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +79,11 @@ func unpackFile(dir string, header *tar.Header, content io.Reader) error {
 	case tar.TypeDir:
 		return os.MkdirAll(path, 0o700)
 	case tar.TypeSymlink:
-		return os.Symlink(header.Linkname, path)
+		return os.Symlink(strings.Replace(header.Linkname, recordedAt, dir, 1), path)
+	case tar.TypeGNUSparse:
+		return writeSparse(path, header, content)
+	case tar.TypeLink:
+		return os.Link(filepath.Join(dir, header.Linkname), path)
 	}
 	text, err := io.ReadAll(content)
 	if err != nil {
@@ -68,16 +95,37 @@ func unpackFile(dir string, header *tar.Header, content io.Reader) error {
 	return os.WriteFile(path, text, header.FileInfo().Mode())
 }
 
+// writeSparse writes the image of a disk without its empty blocks.
+func writeSparse(path string, header *tar.Header, content io.Reader) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, header.FileInfo().Mode())
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	const size = 64 << 10
+	var block, empty [size]byte
+	for at := int64(0); at < header.Size; at += size {
+		n, err := io.ReadFull(content, block[:min(size, header.Size-at)])
+		if err == nil && block != empty {
+			_, err = file.WriteAt(block[:n], at)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return file.Truncate(header.Size)
+}
+
 // compare checks what this version says of something against what the recorded one said.
 // It may say more: an object may have further fields.
-func compare(t *testing.T, dir, name string, said any) {
+func (r release) compare(t *testing.T, dir, name string, said any) {
 	t.Helper()
 	text, err := json.MarshalIndent(said, "", " ")
 	if err != nil {
 		t.Fatal(err)
 	}
 	text = bytes.ReplaceAll(text, []byte(dir), []byte(recordedAt))
-	path := filepath.Join("testdata", "said", name+".json")
+	path := r.path("said/" + name + ".json")
 	if *record {
 		if err := os.WriteFile(path, append(text, '\n'), 0o644); err != nil {
 			t.Fatal(err)

@@ -24,23 +24,32 @@ type opened struct {
 	t   *testing.T
 	dir string
 	*server.Server
-	http *http.Client
-	key  string
+	http  *http.Client
+	key   string
+	ended chan error
 }
 
-// openServer starts a server that changes nothing by itself, however old the data is.
-func openServer(t *testing.T) *opened {
+// openServer starts the single server of a release.
+func openServer(t *testing.T, r release) *opened {
 	t.Helper()
-	o := &opened{t: t, dir: unpack(t)}
+	o := startServer(t, r.unpack(t), "server", "127.0.0.1:0")
+	o.awaitServing()
+	return o
+}
+
+// startServer starts a server on a directory in top. It changes nothing by itself, however old the data is.
+func startServer(t *testing.T, top, name, listen string) *opened {
+	t.Helper()
+	o := &opened{t: t, dir: top, ended: make(chan error, 1)}
 	const never = 200 * 365 * 24 * time.Hour
-	dir := filepath.Join(o.dir, "server")
+	dir := filepath.Join(top, name)
 	// Whoever trusted the recorded authority trusts the server.
-	authority, err := os.ReadFile(filepath.Join(dir, "ca", "ca.crt"))
+	authority, err := os.ReadFile(filepath.Join(top, "server", "ca", "ca.crt"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	o.Server, err = server.Open(t.Context(), server.Options{
-		DataDir: dir, Listen: "127.0.0.1:0", TLS: true, Logger: slog.New(slog.DiscardHandler),
+		DataDir: dir, Listen: listen, TLS: true, Logger: slog.New(slog.DiscardHandler),
 		UnhealthyAfter: never / 2, PruneAfter: never, BrakeMax: never, SweepInterval: never, TombstoneTTL: never,
 		RetainFor: never, RequestTTL: never, TerminatedTTL: never, RetainAudit: never,
 	})
@@ -48,20 +57,13 @@ func openServer(t *testing.T) *opened {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- o.Run(ctx) }()
+	go func() { o.ended <- o.Run(ctx) }()
 	t.Cleanup(func() {
 		cancel()
-		if err := errors.Join(<-ended, o.Close()); err != nil {
+		if err := errors.Join(<-o.ended, o.Close()); err != nil {
 			t.Error(err)
 		}
 	})
-	select {
-	case <-o.Serving():
-	case err := <-ended:
-		ended <- err
-		t.Fatalf("it does not serve: %v", err)
-	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority)
 	o.http = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "127.0.0.1"}}}
@@ -71,6 +73,16 @@ func openServer(t *testing.T) *opened {
 	}
 	o.key = strings.TrimSpace(string(key))
 	return o
+}
+
+func (o *opened) awaitServing() {
+	o.t.Helper()
+	select {
+	case <-o.Serving():
+	case err := <-o.ended:
+		o.ended <- err
+		o.t.Fatalf("it does not serve: %v", err)
+	}
 }
 
 // ask posts a request of GraphQL and returns the data of its answer.
@@ -104,7 +116,12 @@ func (o *opened) ask(request []byte) map[string]any {
 // question asks an operation of questions.graphql.
 func (o *opened) question(name string, variables map[string]any) map[string]any {
 	o.t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", "questions.graphql"))
+	return o.questionIn(filepath.Join("testdata", "questions.graphql"), name, variables)
+}
+
+func (o *opened) questionIn(path, name string, variables map[string]any) map[string]any {
+	o.t.Helper()
+	text, err := os.ReadFile(path)
 	if err != nil {
 		o.t.Fatal(err)
 	}
@@ -115,42 +132,49 @@ func (o *opened) question(name string, variables map[string]any) map[string]any 
 	return o.ask(request)
 }
 
-func TestServer_Answers(t *testing.T) {
-	o := openServer(t)
+func TestServer_Answers(t *testing.T) { since(t, first, compareAnswers) }
+
+func compareAnswers(t *testing.T, r release) {
+	o := openServer(t, r)
 	for _, name := range []string{"nodes", "instances", "services", "rest"} {
-		compare(t, o.dir, name, o.question(name, nil))
+		r.compare(t, o.dir, name, o.question(name, nil))
 	}
 }
 
 // TestServer_Retries sends each recorded request again, as a client does that lost the
 // answer when the server was upgraded: it gets what the request made then.
-func TestServer_Retries(t *testing.T) {
-	o := openServer(t)
+func TestServer_Retries(t *testing.T) { since(t, first, compareRetries) }
+
+func compareRetries(t *testing.T, r release) {
+	o := openServer(t, r)
 	requests, err := filepath.Glob(filepath.Join("testdata", "requests", "*.json"))
 	if err != nil || len(requests) == 0 {
 		t.Fatalf("no requests: %v", err)
 	}
+	own, _ := filepath.Glob(r.path("requests/*.json")) // the pattern is valid
 	made := map[string]any{}
-	for _, path := range requests {
+	for _, path := range append(requests, own...) {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		made[filepath.Base(path)] = o.ask(text)
 	}
-	compare(t, o.dir, "retries", made)
+	r.compare(t, o.dir, "retries", made)
 }
 
 // TestServer_Log compares the change log, whose rows have whole objects, and the audit.
-func TestServer_Log(t *testing.T) {
+func TestServer_Log(t *testing.T) { since(t, first, compareLog) }
+
+func compareLog(t *testing.T, r release) {
 	began := time.Now()
-	o := openServer(t)
+	o := openServer(t, r)
 	for name, list := range map[string]string{"changes": "changes", "audit": "auditLog"} {
 		entries := o.pages(name, list, began)
 		if len(entries) < 20 {
 			t.Errorf("there are only %d entries of %s", len(entries), name)
 		}
-		compare(t, o.dir, name, entries)
+		r.compare(t, o.dir, name, entries)
 	}
 }
 

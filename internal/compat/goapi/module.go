@@ -12,6 +12,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -19,6 +20,7 @@ import (
 // Module gives access to the types of a compiled Go module.
 type Module struct {
 	Path     string
+	dir      string
 	packages []string // sorted import paths of the module's packages, without commands
 	files    *token.FileSet
 	importer types.Importer
@@ -35,8 +37,7 @@ type listed struct {
 
 // Load compiles the module in dir and reads the types of its packages.
 func Load(dir string) (*Module, error) {
-	// With -trimpath in GOFLAGS, the paths of the sources would be missing, and generated files couldn't be recognised.
-	list := exec.Command("go", "list", "-trimpath=false", "-export", "-deps", "-json=ImportPath,Name,Export,Module", "./...")
+	list := exec.Command("go", "list", "-trimpath", "-export", "-deps", "-json=ImportPath,Name,Export,Module", "./...")
 	list.Dir = dir
 	var complaints bytes.Buffer
 	list.Stderr = &complaints
@@ -44,7 +45,7 @@ func Load(dir string) (*Module, error) {
 	if err != nil {
 		return nil, fmt.Errorf("compile %s: %w\n%s", dir, err, complaints.Bytes())
 	}
-	m := &Module{files: token.NewFileSet()}
+	m := &Module{dir: dir, files: token.NewFileSet()}
 	exports := map[string]string{}
 	for decoder := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p listed
@@ -81,7 +82,8 @@ func (m *Module) generated() func(types.Object) bool {
 	return func(object types.Object) bool {
 		name := m.files.Position(object.Pos()).Filename
 		if _, ok := known[name]; !ok {
-			known[name] = isGenerated(name)
+			// With -trimpath, the name of a file begins with the path of its module.
+			known[name] = isGenerated(filepath.Join(m.dir, strings.TrimPrefix(name, m.Path)))
 		}
 		return known[name]
 	}

@@ -38,12 +38,14 @@ func samples() [][]string {
 	return [][]string{
 		{"any text"},
 		{"", "true", "false"},
-		{"7", "1.5"},
+		{"7", "1.5", "3G"},
 		{"90s"},
 		{"a=1", "a=1,b=2"},
 		{"table", "json", "yaml"},
 		{"DEBUG", "INFO", "WARN", "ERROR"},
 		{"10.0.0.0/8"},
+		{"10.0.0.1"},
+		{"NET_RAW"},
 	}
 }
 

@@ -2,29 +2,23 @@ package program_test
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/muster-cloud/muster/internal/compat/program"
+	testprogram "github.com/muster-cloud/muster/internal/test/program"
 )
 
 var built string // the binary of the tree
 
 func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "muster-compat-test-")
-	if err != nil {
+	var err error
+	if built, err = testprogram.Path(); err != nil {
 		panic(err)
 	}
-	built = filepath.Join(dir, "muster")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-o", built, "../../../cmd/muster").CombinedOutput(); err != nil {
-		panic(string(out))
-	}
-	code := m.Run()
-	_ = os.RemoveAll(dir)
-	os.Exit(code)
+	os.Exit(m.Run())
 }
 
 func binary(t *testing.T) *program.Binary {

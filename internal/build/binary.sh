@@ -32,7 +32,7 @@ if [ -t 2 ]; then
 	watcher=$!
 fi
 status=0
-go build -v -buildvcs="$vcs" -o "$binary" ./cmd/muster 2>>"$log" || status=$?
+go build -v -trimpath -buildvcs="$vcs" -o "$binary" ./cmd/muster 2>>"$log" || status=$?
 if [ -n "$watcher" ]; then
 	kill "$watcher" 2>/dev/null || true
 	wait "$watcher" 2>/dev/null || true

@@ -1,32 +1,33 @@
 #!/usr/bin/env bash
-# Builds the packages in bin/packages, from the files that `make install` installs. Needs bin/muster.
+# Builds the packages in bin/packages, from the files that `make install` installs.
 #
-#   [ARCH='amd64 arm64'] [VERSION=0.2.0] [OUT=bin/packages] internal/build/package.sh
+#   [ARCH='amd64 arm64'] [FORMAT='deb rpm'] [VERSION=0.3.0] [OUT=bin/packages] [PROGRAM=FILE] internal/build/package.sh
 #
 # They replace those of an earlier build, so that a pattern such as muster_*_amd64.deb fits one file.
-# The version is the release's. Between releases the time and the commit follow it, so that a later build is an upgrade.
-# VERSION replaces it, also in `muster version` and the manual pages.
+# The version is that of bin/muster. VERSION replaces it, also in `muster version` and the manual pages.
+# PROGRAM is a built program for this machine, which is packed as it is.
 # The program is linked like bin/muster and needs the C library of the machine that builds it, or a newer one.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 out=$(realpath -m "${OUT:-bin/packages}")
 parts=$PWD/internal/build/package
 host=$(go env GOHOSTARCH)
-ldflags='-s -w'
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
 if [ -n "${VERSION:-}" ]; then
 	# A server refuses agents whose version is longer than 63 bytes.
 	if [[ ! $VERSION =~ ^v?[0-9][0-9A-Za-z.+~-]{0,62}$ ]]; then
 		echo "package: VERSION=$VERSION is not a version of up to 63 characters; use one such as 1.2.3 or 1.2.3-rc1" >&2
 		exit 2
 	fi
-	ldflags+=" -X $(go list -m)/cli.packageVersion=${VERSION#v}"
 fi
 
 version_of_source() {
 	local version
-	version=$(bin/muster version -o json | sed -n 's/.*"version": *"\([^"]*\)".*/\1/p')
-	if git rev-parse HEAD >/dev/null 2>&1 && ! git describe --tags --exact-match --match='v[0-9]*' >/dev/null 2>&1; then
-		version+=+$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=%cd.%h --abbrev=8)
+	version=$("${PROGRAM:-bin/muster}" version -o json | sed -n 's/.*"version": *"\([^"]*\)".*/\1/p')
+	# Go does not record the commit in every checkout, but each later package has to be an upgrade.
+	if [[ $version == *-dev ]] && git rev-parse HEAD >/dev/null 2>&1; then
+		version+=.$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=%cd+%h --abbrev=7)
 	fi
 	echo "$version"
 }
@@ -41,7 +42,8 @@ build() { # arch, file
 		*) echo "package: there are no packages for $1, only for amd64 and arm64" >&2 && exit 2 ;;
 		esac
 	fi
-	env CGO_ENABLED=1 GOARCH="$1" ${cc:+CC=$cc} go build -ldflags="$ldflags" -o "$2" ./cmd/muster
+	env CGO_ENABLED=1 GOARCH="$1" ${cc:+CC=$cc} go build -trimpath \
+		-ldflags="-s -w -X $(go list -m)/cli.packageVersion=${VERSION#v}" -o "$2" ./cmd/muster
 }
 
 # newest_glibc prints the lowest version of the C library that a program runs with.
@@ -50,27 +52,38 @@ newest_glibc() { readelf --version-info "$1" | grep -o 'GLIBC_[0-9.]*' | sed 's/
 VERSION=${VERSION:-$(version_of_source)}
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 export VERSION SOURCE_DATE_EPOCH
-nfpm=$PWD/bin/nfpm
-go build -modfile=internal/build/package/nfpm.mod -o "$nfpm" github.com/goreleaser/nfpm/v2/cmd/nfpm
+nfpm=${XDG_CACHE_HOME:-$HOME/.cache}/muster-build/nfpm-$(sha256sum <"$parts/nfpm.mod" | cut -c 1-12)
+mkdir -p "${nfpm%/*}"
+(
+	flock 9
+	[ ! -x "$nfpm" ] || exit 0
+	go build -trimpath -buildvcs=false -ldflags='-s -w' -modfile="$parts/nfpm.mod" -o "$nfpm.new" \
+		github.com/goreleaser/nfpm/v2/cmd/nfpm
+	mv "$nfpm.new" "$nfpm"
+) 9>"$nfpm.lock"
 mkdir -p "$out"
 rm -f "$out"/muster[-_]*.{deb,rpm}
 read -r -a all <<<"${ARCH:-amd64 arm64}"
-build "$host" "$PWD/bin/muster-$host" # writes the manual pages, which name its version
+# The native program also writes the manual pages, which name its version.
+if [ -n "${PROGRAM:-}" ]; then
+	ln -s "$(realpath "$PROGRAM")" "$work/muster-$host"
+else
+	build "$host" "$work/muster-$host"
+fi
 for ARCH in "${all[@]}"; do
-	files=$out/files-$ARCH
-	rm -rf "$files"
-	[ "$ARCH" = "$host" ] || build "$ARCH" "$PWD/bin/muster-$ARCH"
-	GLIBC=$(newest_glibc "$PWD/bin/muster-$ARCH")
+	files=$work/files-$ARCH
+	[ "$ARCH" = "$host" ] || build "$ARCH" "$work/muster-$ARCH"
+	GLIBC=$(newest_glibc "$work/muster-$ARCH")
 	export ARCH GLIBC
-	DESTDIR=$files PREFIX=/usr internal/build/install.sh "$PWD/bin/muster-$ARCH" "$PWD/bin/muster-$host" >/dev/null
+	DESTDIR=$files PREFIX=/usr internal/build/install.sh "$work/muster-$ARCH" "$work/muster-$host" >/dev/null
 	gzip -9n "$files"/usr/share/man/man1/*
 	mv "$files/usr/share/zsh/site-functions/_muster" "$files" # each distribution has its own place
 	rmdir -p "$files/usr/share/zsh/site-functions" 2>/dev/null || true
 	mkdir "$files/scripts"
 	cp "$parts"/*.sh "$files/scripts"
 	cp LICENSE "$files"
-	for format in deb rpm; do
-		(cd "$files" && "$nfpm" package --config="$parts/nfpm.yaml" --packager=$format --target="$out" >/dev/null)
+	for format in ${FORMAT:-deb rpm}; do
+		(cd "$files" && "$nfpm" package --config="$parts/nfpm.yaml" --packager="$format" --target="$out" >/dev/null)
 	done
 	rm -rf "$files"
 done

@@ -1,6 +1,7 @@
 package e2e_test
 
 import (
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -9,8 +10,14 @@ import (
 
 // TestPackages_RPM lists the files of the RPM packages. They are those of the Debian package, apart from a few places.
 func TestPackages_RPM(t *testing.T) {
+	packages := buildPackages(t, t.TempDir(), "VERSION=0.3.0-dev.7+abc", "ARCH=amd64 arm64", "FORMAT=rpm")
+	const version = "0.3.0~dev.7+abc"
+	order := fmt.Sprintf("%%{lua:print(rpm.vercmp(%q, %q) .. rpm.vercmp('0.3.0', %[1]q))}", version, releasedPackage)
+	if out := command(t, "rpm", "--eval", order); out != "11\n" {
+		t.Errorf("rpm does not order %s between the releases: %s", version, out)
+	}
 	for _, arch := range []string{"x86_64", "aarch64"} {
-		path := filepath.Join("../../../bin/test-packages/0.0.2", "muster-0.0.2-1."+arch+".rpm")
+		path := filepath.Join(packages, "muster-"+version+"-1."+arch+".rpm")
 		files := strings.Fields(command(t, "rpm", "--query", "--list", "--package", path))
 		for _, want := range []string{
 			"/usr/bin/muster", "/usr/lib/systemd/system/muster-server.service", "/usr/lib/systemd/system/muster-agent.service",
@@ -21,7 +28,8 @@ func TestPackages_RPM(t *testing.T) {
 			}
 		}
 		settings := strings.Fields(command(t, "rpm", "--query", "--configfiles", "--package", path))
-		if want := []string{"/etc/default/muster-agent", "/etc/default/muster-server"}; !slices.Equal(settings, want) {
+		want := []string{"/etc/default/muster-agent", "/etc/default/muster-server", needrestartRule}
+		if !slices.Equal(settings, want) {
 			t.Errorf("the configuration files of %s are %q, want %q", path, settings, want)
 		}
 	}
@@ -29,8 +37,8 @@ func TestPackages_RPM(t *testing.T) {
 
 // TestPackages_ARM runs the program of the arm64 package, with the C library of Debian's cross compiler.
 func TestPackages_ARM(t *testing.T) {
-	dir := t.TempDir()
-	command(t, "dpkg-deb", "--extract", "../../../bin/test-packages/0.0.2/muster_0.0.2_arm64.deb", dir)
+	dir := buildPackages(t, t.TempDir(), "VERSION=0.0.2", "ARCH=arm64")
+	command(t, "dpkg-deb", "--extract", filepath.Join(dir, "muster_0.0.2_arm64.deb"), dir)
 	program := filepath.Join(dir, "usr/bin/muster")
 	out := command(t, "qemu-aarch64-static", "-L", "/usr/aarch64-linux-gnu", program, "version")
 	if !strings.HasPrefix(out, "muster ") || !strings.Contains(out, "linux/arm64") {

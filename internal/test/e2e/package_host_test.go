@@ -3,7 +3,6 @@ package e2e_test
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -97,35 +96,25 @@ func within(t *testing.T, what string, ok func() bool) {
 // TestPackages_Debian installs, uses, upgrades and removes the package by the commands in docs/install.md. A second
 // host joins the first.
 func TestPackages_Debian(t *testing.T) {
+	packages := buildTwoVersions(t)
 	for _, release := range []string{"bookworm", "trixie"} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
-			followInstallPage(t, release)
+			followInstallPage(t, release, packages)
 		})
 	}
 }
 
-func followInstallPage(t *testing.T, release string) {
-	packages, err := filepath.Abs("../../../bin/test-packages")
-	if err != nil {
-		t.Fatal(err)
-	}
-	first, second := bootPackaged(t, release, packages), bootPackaged(t, release, packages)
+func followInstallPage(t *testing.T, release, packages string) {
+	first, second := bootPackaged(t, release, packages, "needrestart"), bootPackaged(t, release, packages, "needrestart")
 	first.Run(t, "grep", "-x", "VERSION_CODENAME="+release, "/etc/os-release")
 	connect(t, first, second)
 	for _, h := range []packaged{first, second} {
 		h.offer(t, "0.0.1")
 		h.follow(t, "Install the package", 0)
 	}
-	out, _ := first.Try(t.Context(), "systemctl", "is-active", "muster-server", "muster-agent")
-	if out != "inactive\ninactive\n" {
-		t.Errorf("after the installation the units are %q", out)
-	}
-	first.follow(t, "Start a server", 0)
-	first.follow(t, "Start an agent", 0)
-	if out := first.follow(t, "Start an agent", 1); !strings.HasSuffix(out, "\nhello\n") {
-		t.Errorf("the first service answers %q", out)
-	}
+	first.startCluster(t)
+	first.keepsInstance(t, "needrestart", func() { first.updateLibrary(t) })
 
 	token := regexp.MustCompile(`muster-join_\S+@\S+`).FindString(first.follow(t, "Join other machines", 0))
 	second.follow(t, "Join other machines", 1, "TOKEN@HOST", token)
@@ -144,13 +133,32 @@ func followInstallPage(t *testing.T, release string) {
 	first.purge(t)
 }
 
+// startCluster starts the server, the agent and a service, whose unit refuses a restart.
+func (h packaged) startCluster(t *testing.T) {
+	t.Helper()
+	out, _ := h.Try(t.Context(), "systemctl", "is-active", "muster-server", "muster-agent")
+	if out != "inactive\ninactive\n" {
+		t.Errorf("after the installation the units are %q", out)
+	}
+	h.follow(t, "Start a server", 0)
+	h.follow(t, "Start an agent", 0)
+	if out := h.follow(t, "Start an agent", 1); !strings.HasSuffix(out, "\nhello\n") {
+		t.Errorf("the first service answers %q", out)
+	}
+	h.keepsInstance(t, "systemctl restart", func() {
+		if _, err := h.Try(t.Context(), "systemctl", "restart", h.instanceUnit(t)); err == nil {
+			t.Error("the restart of an instance's unit was not refused")
+		}
+	})
+}
+
 // upgrade installs the next version, which restarts the server and keeps its settings.
 func (h packaged) upgrade(t *testing.T) {
 	t.Helper()
 	h.offer(t, "0.0.2")
-	server := h.Run(t, "systemctl", "show", "--value", "--property=MainPID", "muster-server")
+	server := h.mainProcess(t, "muster-server")
 	h.follow(t, "Upgrade", 0)
-	if h.Run(t, "systemctl", "show", "--value", "--property=MainPID", "muster-server") == server {
+	if h.mainProcess(t, "muster-server") == server {
 		t.Error("the server was not restarted by the upgrade")
 	}
 	settings := h.Run(t, "cat", "/etc/default/muster-server")

@@ -12,7 +12,8 @@ func TestPackages_MakeInstall(t *testing.T) {
 	dir := t.TempDir()
 	command(t, "make", "-C", "../../..", "install", "PREFIX=/usr", "DESTDIR="+dir)
 	for path, want := range map[string]string{
-		"bin/muster": "",
+		"bin/muster":           "",
+		".." + needrestartRule: "override_rc",
 		"lib/systemd/system/muster-server.service":    "\nExecStart=/usr/bin/muster server ",
 		"lib/systemd/system/muster-agent.service":     "\nExecStart=/usr/bin/muster agent ",
 		"share/bash-completion/completions/muster":    "complete ",

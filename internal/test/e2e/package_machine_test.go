@@ -2,7 +2,6 @@ package e2e_test
 
 import (
 	"encoding/json"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -11,12 +10,9 @@ import (
 // and admin of the second.
 func keyedHosts(t *testing.T) (server, other packaged) {
 	t.Helper()
-	packages, err := filepath.Abs("../../../bin/test-packages")
-	if err != nil {
-		t.Fatal(err)
-	}
+	packages := buildTwoVersions(t, sharedProgram())
 	server = bootPackaged(t, "", packages, "openssh-client")
-	other = bootPackaged(t, "", packages, "gzip", "openssh-server", "sudo")
+	other = bootPackaged(t, "", packages, "gzip", "openssh-server", "perl-base", "sudo")
 	connect(t, server, other)
 	server.offer(t, "0.0.1")
 	server.follow(t, "Install the package", 0)
@@ -70,7 +66,7 @@ func (h packaged) refuses(t *testing.T, other packaged, reason string, args ...s
 func (h packaged) left(t *testing.T) string {
 	t.Helper()
 	return h.Run(t, "sh", "-c", `ls -d /usr/local/bin/muster* /usr/bin/muster /usr/local/lib/systemd/system/* \
-		/etc/default/muster* /var/lib/muster/* /var/lib/muster-add* 2>/dev/null
+		/etc/default/muster* /var/lib/muster/* /var/lib/muster-add* /etc/needrestart/conf.d/muster* 2>/dev/null
 		! systemctl is-active --quiet muster-agent || echo agent`)
 }
 
@@ -118,6 +114,7 @@ func TestPackages_MachineAdd(t *testing.T) {
 	} else if !strings.Contains(out, " minimal ") {
 		t.Error("the node lacks the default image")
 	}
+	other.checkNeedrestartRule(t, "muster-k3f9-i-1-1.service")
 	uid := server.uid(t, "edge")
 	out, err := server.machineAdd(t, "root@nowhere", "root@10.0.0.2")
 	if err == nil || !strings.Contains(out, "1 of 2 machines not added; run the command again for root@nowhere\n") {

@@ -1,6 +1,11 @@
 package e2e_test
 
-// downloadingTests returns the tests that download Debian packages or Go modules, and so need the machine's network.
+// downloadingTests returns the tests that may download Debian packages or Go modules, and so need the machine's network.
+// Those of upgrades build earlier releases, and those of packages nfpm, unless these are in the cache.
 func downloadingTests() []string {
-	return []string{"TestPackages_Debian", "TestPackages_MachineAdd", "TestPackages_Version"}
+	return []string{
+		"TestPackages_ARM", "TestPackages_Debian", "TestPackages_MachineAdd", "TestPackages_Native",
+		"TestPackages_OwnVersion", "TestPackages_RPM", "TestPackages_Version",
+		"TestUpgrade", "TestUpgrade_FromFirstRelease", "TestUpgrade_ThreeServers",
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -29,7 +30,7 @@ func TestPackages_Version(t *testing.T) {
 	})
 	t.Setenv("GOPROXY", "file://"+proxy+","+strings.TrimSpace(command(t, "go", "env", "GOPROXY"))) // for its dependencies
 	t.Setenv("GOSUMDB", "off")                                                                     // it knows no such version
-	t.Setenv("GOFLAGS", "-modcacherw")
+	t.Setenv("GOFLAGS", "-modcacherw -trimpath")
 	t.Setenv("GOBIN", programs)
 	command(t, "go", "install", modulePath+"/cmd/muster@v"+version)
 	if out := command(t, filepath.Join(programs, "muster"), "version"); !strings.HasPrefix(out, "muster "+version+" (") {
@@ -39,8 +40,8 @@ func TestPackages_Version(t *testing.T) {
 
 // TestPackages_OwnVersion checks that the program and the manual pages have the version of their package.
 func TestPackages_OwnVersion(t *testing.T) {
-	dir := t.TempDir()
-	command(t, "dpkg-deb", "--extract", "../../../bin/test-packages/0.0.1/muster_0.0.1_amd64.deb", dir)
+	dir := buildPackages(t, t.TempDir(), "VERSION=0.0.1")
+	command(t, "dpkg-deb", "--extract", filepath.Join(dir, "muster_0.0.1_"+runtime.GOARCH+".deb"), dir)
 	if out := command(t, filepath.Join(dir, "usr/bin/muster"), "version"); !strings.HasPrefix(out, "muster 0.0.1 (") {
 		t.Errorf("the program prints %q", out)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
 // requestAll requests the page of each kept service without a pause, by the port that its
@@ -31,12 +32,12 @@ func (u *upgrade) requestAll() func() {
 					failed[fmt.Sprintf("that began %v, at %s: %v", phase, began.UTC().Format(time.StampMilli), err)]++
 					u.t.Logf("after %v the connections to %s are:\n%s", err, addr, u.connections(k))
 				}
-				time.Sleep(5 * time.Millisecond) // so that there are many, and time for the rest
+				time.Sleep(load.Size[time.Duration](25, 5) * time.Millisecond) // so that there are many, and time for the rest
 			}
 			for what, times := range failed {
 				u.t.Errorf("%d of %d requests to the service on %s failed, %s", times, count, k.node.id(), what)
 			}
-			if count < 100 {
+			if count < load.Size(10, 100) {
 				u.t.Errorf("there were only %d requests to the service on %s", count, k.node.id())
 			}
 		})
@@ -59,7 +60,7 @@ func (u *upgrade) launchAll() func() {
 	made := map[string]muster.InstanceID{}
 	var all sync.WaitGroup
 	all.Go(func() {
-		for n := 0; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+		for n := 0; ctx.Err() == nil; time.Sleep(load.Size[time.Duration](700, 100) * time.Millisecond) {
 			if u.busy(ctx) {
 				continue
 			}

@@ -3,9 +3,11 @@ package e2e_test
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/muster-cloud/muster"
@@ -13,8 +15,8 @@ import (
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
-// addServers makes the upgraded server the first of three, and kills it. The agents go on with the others.
-func (u *upgrade) addServers() {
+// addServers makes the server the first of three.
+func (u *upgrade) addServers(program string) {
 	t, ctx := u.t, u.t.Context()
 	u.phase.Store("while servers joined")
 	token, err := u.api.CreateJoinToken(ctx, muster.CreateJoinTokenInput{Server: true, Uses: new(2)})
@@ -22,19 +24,9 @@ func (u *upgrade) addServers() {
 		t.Fatal(err)
 	}
 	for _, l := range u.light[:2] {
-		process := u.net.command(l.k, "server", "--data-dir", filepath.Join(u.dir, fmt.Sprint("server", l.k)), "--listen", "0.0.0.0:9000",
-			"--server-name", fmt.Sprint("joined", l.k), "--heartbeat-interval", "1s", "--join-server", token.Text+"@"+addressOf(hostServer))
-		process.Stderr = u.log
-		if err := process.Start(); err != nil {
-			t.Fatal(err)
-		}
-		u.joined = append(u.joined, process)
+		u.joined = append(u.joined, u.startOtherServer(l, program, "--join-server", token.Text+"@"+addressOf(hostServer)))
 	}
-	current := func() bool {
-		all, _ := u.api.Servers(ctx)
-		return len(all) == 3 && !slices.ContainsFunc(all, func(s *muster.Server) bool { return !s.Votes || s.Status != muster.ServerCurrent })
-	}
-	until(t, "three servers vote", current)
+	u.awaitThreeServers()
 	for _, l := range u.light {
 		until(t, "the agent has stored all servers", func() bool {
 			text, _ := os.ReadFile(filepath.Join(l.state, "known-servers"))
@@ -42,7 +34,62 @@ func (u *upgrade) addServers() {
 		})
 	}
 	u.settled("with three servers")
+}
 
+func (u *upgrade) startOtherServer(l *lightNode, program string, flags ...string) *exec.Cmd {
+	u.t.Helper()
+	process := l.on(append([]string{
+		program, "server", "--data-dir", filepath.Join(u.dir, fmt.Sprint("server", l.k)), "--listen", "0.0.0.0:9000",
+		"--server-name", l.id(), "--heartbeat-interval", "1s",
+	}, flags...)...)
+	process.Stderr = u.log
+	if err := process.Start(); err != nil {
+		u.t.Fatal(err)
+	}
+	return process
+}
+
+// awaitThreeServers returns the servers once all vote and are current.
+func (u *upgrade) awaitThreeServers() (all []*muster.Server) {
+	u.t.Helper()
+	until(u.t, "three servers vote", func() bool {
+		all, _ = u.api.Servers(u.t.Context())
+		return len(all) == 3 &&
+			!slices.ContainsFunc(all, func(s *muster.Server) bool { return !s.Votes || s.Status != muster.ServerCurrent })
+	})
+	return all
+}
+
+// upgradeServers begins with a follower, and continues with the server that the cluster names.
+func (u *upgrade) upgradeServers() {
+	all := u.awaitThreeServers()
+	old := all[0].Version
+	next := slices.IndexFunc(all, func(s *muster.Server) bool { return s.Role == muster.ServerFollower })
+	for done := range 3 {
+		if next < 0 || all[next].Version != old {
+			u.t.Fatalf("after %d upgrades the cluster names no server of version %s as the next", done, old)
+		}
+		name := all[next].Name
+		u.phase.Store("while the server " + name + " was upgraded")
+		if n := slices.IndexFunc(u.light, func(l *lightNode) bool { return l.id() == name }); n >= 0 {
+			_ = u.joined[n].Process.Signal(syscall.SIGTERM)
+			_ = u.joined[n].Wait()
+			u.joined[n] = u.startOtherServer(u.light[n], "muster")
+		} else {
+			u.upgradeServer()
+		}
+		until(u.t, name+" has another version", func() bool {
+			all = u.awaitThreeServers()
+			return slices.ContainsFunc(all, func(s *muster.Server) bool { return s.Name == name && s.Version != old })
+		})
+		u.settled("after the server " + name + " was upgraded")
+		next = slices.IndexFunc(all, func(s *muster.Server) bool { return s.UpgradeNext })
+	}
+}
+
+// loseFirstServer kills the first server for a while. The agents go on with the others.
+func (u *upgrade) loseFirstServer() {
+	t, ctx := u.t, u.t.Context()
 	u.phase.Store("while the first server was dead")
 	other := u.clientOfOther()
 	_ = u.server.Process.Kill()
@@ -56,7 +103,7 @@ func (u *upgrade) addServers() {
 		})
 	}
 	u.serve("muster")
-	until(t, "the first server is back", current)
+	u.awaitThreeServers()
 }
 
 func (u *upgrade) clientOfOther() *client.Client {

@@ -1,11 +1,10 @@
 package e2e_test
 
 import (
-	"flag"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -14,7 +13,18 @@ import (
 	"github.com/muster-cloud/muster/client"
 )
 
-var upgradeFrom = flag.String("upgrade.from", "", "the `program` of the earlier version; internal/build/upgrade.sh builds it")
+// firstRelease has neither apps nor several servers.
+const firstRelease = "fc9f5b7"
+
+// lastRelease stands for the commit of the baseline of internal/compat.
+const lastRelease = ""
+
+// releasedProgram returns the program of a release, which is built from history unless it is in the cache.
+func releasedProgram(t *testing.T, commit string) string {
+	t.Helper()
+	lines := strings.Split(strings.TrimSpace(command(t, "../../build/released.sh", commit)), "\n")
+	return lines[len(lines)-1]
+}
 
 // upgrade is a cluster of an earlier version that is upgraded in place while it is used.
 type upgrade struct {
@@ -26,43 +36,71 @@ type upgrade struct {
 	made   map[string]string // what each request made, by its requestId
 }
 
-// TestUpgrade upgrades a cluster of an earlier version in place, in both orders. What ran
-// continues to run, stays reachable and is never restarted; watchers miss nothing;
-// a launch is made once, whichever version answers which try of it.
+// TestUpgrade upgrades a cluster of the last release in place, in both orders.
 func TestUpgrade(t *testing.T) {
-	for _, c := range []struct {
-		name  string
-		order func(*upgrade)
-	}{
-		{"agents first", func(u *upgrade) { u.upgradeAgents(); u.upgradeServer() }},
-		{"server first", func(u *upgrade) { u.upgradeServer(); u.upgradeAgents(); u.addServers() }},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			u := newUpgrade(t)
-			u.keep()
-			u.pinBridges()
-			launches, requests, watchers := u.launchAll(), u.requestAll(), u.watchAll()
-			u.settled("before the upgrade")
-			c.order(u)
-			u.settled("after the upgrade")
-			launches()
-			requests()
-			watchers()
-			u.judge()
-		})
-	}
+	t.Run("agents first", func(t *testing.T) {
+		u := newUpgrade(t, lastRelease)
+		checkApps := u.keepApps()
+		u.runUnderLoad(u.upgradeAgents, u.upgradeServer)
+		checkApps()
+	})
+	t.Run("server first", func(t *testing.T) {
+		u := newUpgrade(t, lastRelease)
+		checkApps := u.keepApps()
+		u.runUnderLoad(u.upgradeServer, u.upgradeAgents)
+		checkApps()
+	})
 }
 
-// newUpgrade starts a server and two agents of the earlier version.
-func newUpgrade(t *testing.T) *upgrade {
+// TestUpgrade_FromFirstRelease skips a release, in both orders. One upgraded server then becomes the first of three.
+func TestUpgrade_FromFirstRelease(t *testing.T) {
+	t.Run("agents first", func(t *testing.T) {
+		u := newUpgrade(t, firstRelease)
+		u.pinBridges()
+		u.runUnderLoad(u.upgradeAgents, u.upgradeServer)
+	})
+	t.Run("server first", func(t *testing.T) {
+		u := newUpgrade(t, firstRelease)
+		u.pinBridges()
+		u.runUnderLoad(u.upgradeServer, u.upgradeAgents, func() { u.addServers("muster") }, u.loseFirstServer)
+	})
+}
+
+// TestUpgrade_ThreeServers upgrades three servers of the last release one by one, and then the agents.
+func TestUpgrade_ThreeServers(t *testing.T) {
+	u := newUpgrade(t, lastRelease)
+	checkApps := u.keepApps()
+	u.addServers(releasedProgram(t, lastRelease))
+	u.runUnderLoad(u.upgradeServers, u.upgradeAgents, u.loseFirstServer)
+	checkApps()
+}
+
+// runUnderLoad runs the steps of an upgrade. What ran continues to run, stays reachable and is never restarted;
+// watchers miss nothing; a launch is made once, whichever version answers which try of it.
+func (u *upgrade) runUnderLoad(steps ...func()) {
+	launches, requests, watchers := u.launchAll(), u.requestAll(), u.watchAll()
+	u.settled("before the upgrade")
+	for _, step := range steps {
+		step()
+	}
+	u.settled("after the upgrade")
+	launches()
+	requests()
+	watchers()
+	u.judge()
+}
+
+// newUpgrade starts a server and two agents of a release, with a service on each node.
+func newUpgrade(t *testing.T, commit string) *upgrade {
 	t.Helper()
-	if _, err := os.Stat(*upgradeFrom); err != nil {
-		t.Fatalf("there is no earlier version to upgrade from: run make test-upgrade: %v", err)
+	old := releasedProgram(t, commit)
+	if commit != firstRelease {
+		t.Setenv("MUSTER_VOLUME_BACKUP_TO", t.TempDir())
 	}
 	u := &upgrade{made: map[string]string{}, hosts: &hosts{t: t, net: newNetwork(t, heavyHost-1), dir: t.TempDir(), log: newLogs(t)}}
 	u.phase.Store("before the upgrade")
 	sweepInstances()
-	u.serve(*upgradeFrom)
+	u.serve(old)
 	t.Cleanup(func() {
 		u.endServer()
 		for _, process := range u.joined {
@@ -80,13 +118,14 @@ func newUpgrade(t *testing.T) *upgrade {
 	t.Cleanup(u.close)
 	for k := 1; k < heavyHost; k++ {
 		l := &lightNode{hosts: u.hosts, k: k, state: filepath.Join(u.dir, fmt.Sprint("light", k)), join: u.invite()}
-		command(t, *upgradeFrom, "image", "build-minimal", "--state-dir", l.state)
+		command(t, old, "image", "build-minimal", "--state-dir", l.state)
 		u.light = append(u.light, l)
-		l.start(t, *upgradeFrom)
+		l.start(t, old)
 	}
 	for _, l := range u.light {
 		u.await(l, 1)
 	}
+	u.keep()
 	return u
 }
 

@@ -1,0 +1,105 @@
+package e2e_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/test/load"
+)
+
+// keepApps deploys two apps that note each start in their volume, and stops one. The function that it returns checks
+// that the upgrade has started neither, and that new replicas of both continue with the old data.
+func (u *upgrade) keepApps() func() {
+	ctx := u.t.Context()
+	running := u.deployWithVolume("running")
+	stopped := u.deployWithVolume("stopped")
+	u.awaitStarts(running, 1)
+	u.awaitStarts(stopped, 1)
+	u.succeeds(u.api.StopApp(ctx, stopped.ID))
+	u.awaitApp(stopped, muster.AppStopped)
+	if load.IsFull() {
+		u.succeeds(u.api.SetVolumeBackupKey(ctx, "", false))
+		u.awaitJob(u.api.BackUpVolume(ctx, "running"))
+	}
+	return func() {
+		for _, a := range []*client.App{u.awaitApp(running, muster.AppRunning), u.awaitApp(stopped, muster.AppStopped)} {
+			if starts := u.startsIn(a.Name); starts != 1 || a.LatestRelease != 1 {
+				u.t.Fatalf("the %s app has %d starts and %d releases, want one of each", a.Name, starts, a.LatestRelease)
+			}
+		}
+		u.succeeds(u.api.RestartApp(ctx, muster.RestartAppInput{ID: running.ID}))
+		u.succeeds(u.api.StartApp(ctx, stopped.ID))
+		u.awaitStarts(running, 2)
+		u.awaitStarts(stopped, 2)
+		if load.IsFull() {
+			u.awaitJob(u.api.RestoreVolume(ctx, muster.RestoreVolumeInput{Name: "running", As: "restored"}))
+			if starts := u.startsIn("restored"); starts != 1 {
+				u.t.Errorf("the backup of before the upgrade has %d starts, want 1", starts)
+			}
+		}
+		u.succeeds(u.api.RemoveApp(ctx, running.ID))
+		u.succeeds(u.api.RemoveApp(ctx, stopped.ID))
+	}
+}
+
+func (u *upgrade) succeeds(_ any, err error) {
+	u.t.Helper()
+	if err != nil {
+		u.t.Fatalf("%v: %v", u.phase.Load(), err)
+	}
+}
+
+func (u *upgrade) deployWithVolume(name string) *client.App {
+	u.t.Helper()
+	made, err := u.api.DeployApp(u.t.Context(), muster.DeployAppInput{Name: name, AppSettings: muster.AppSettings{
+		Type:      new(muster.Nano),
+		Volumes:   []muster.VolumeMount{{Name: name, Path: "/data"}},
+		Command:   []string{"/bin/sh", "-ec", "echo start >>/data/starts; exec sleep 3600"},
+		StableFor: new(100 * time.Millisecond),
+		DrainFor:  new(100 * time.Millisecond),
+	}})
+	u.succeeds(made, err)
+	return made.App
+}
+
+// startsIn returns the largest number of starts that one node has in a volume.
+func (u *upgrade) startsIn(volume string) (starts int) {
+	for _, l := range u.light {
+		text, _ := os.ReadFile(filepath.Join(l.state, "volumes", volume, "starts")) // only one node has it
+		starts = max(starts, strings.Count(string(text), "start\n"))
+	}
+	return starts
+}
+
+func (u *upgrade) awaitStarts(a *client.App, want int) {
+	u.t.Helper()
+	until(u.t, fmt.Sprintf("the volume %s has %d starts", a.Name, want), func() bool { return u.startsIn(a.Name) == want })
+	u.awaitApp(a, muster.AppRunning)
+}
+
+func (u *upgrade) awaitApp(a *client.App, want muster.AppStatus) (now *client.App) {
+	u.t.Helper()
+	until(u.t, fmt.Sprintf("the app %s is %s", a.Name, want), func() bool {
+		var err error
+		now, err = u.api.App(u.t.Context(), a.ID)
+		return err == nil && now.Status == want
+	})
+	return now
+}
+
+func (u *upgrade) awaitJob(job *muster.VolumeJob, err error) {
+	u.t.Helper()
+	u.succeeds(job, err)
+	until(u.t, "the job "+job.ID+" has succeeded", func() bool {
+		now, err := u.api.VolumeJob(u.t.Context(), job.ID)
+		if err == nil && now.Status == muster.JobFailed {
+			u.t.Fatal(now.StatusReason)
+		}
+		return err == nil && now.Status == muster.JobSucceeded
+	})
+}

@@ -38,8 +38,7 @@ func samples() [][]string {
 	return [][]string{
 		{"any text"},
 		{"", "true", "false"},
-		{"7", "1.5", "3G"},
-		{"90s"},
+		{"7", "1.5", "3G", "90s"}, // sizes and durations may be plain numbers
 		{"a=1", "a=1,b=2"},
 		{"table", "json", "yaml"},
 		{"DEBUG", "INFO", "WARN", "ERROR"},

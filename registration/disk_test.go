@@ -2,8 +2,6 @@ package registration_test
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
@@ -32,20 +30,9 @@ func limitFiles(t testing.TB, bytes uint64) (lift func()) {
 	}
 }
 
-// diskEnv says that a test is in a process of its own, whose files may be limited.
-const diskEnv = "MUSTER_TEST_DISK"
-
 // A store that could not write once refuses everything until it is opened again, and says nothing
 // to those who publish.
 func TestFeed_HealsAfterAFullDisk(t *testing.T) {
-	if os.Getenv(diskEnv) == "" {
-		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
-		cmd.Env = append(os.Environ(), diskEnv+"=1")
-		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "PASS: "+t.Name()) {
-			t.Errorf("%v\n%s", err, out)
-		}
-		return
-	}
 	virtually(t, func(t *testing.T) {
 		var states []registration.State
 		f, _, _ := opened(t, registration.FeedOptions{OnState: func(s registration.State) { states = append(states, s) }})

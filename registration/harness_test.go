@@ -15,9 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/test/isolate"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -35,7 +34,9 @@ func TestMain(m *testing.M) {
 		return
 	}
 	signal.Ignore(syscall.SIGXFSZ) // what comes of a file that got too large is an error
-	goleak.VerifyTestMain(m)
+	// Tests in virtual time cannot run beside others in one process: see virtually.
+	longest := []string{"TestCluster_GoesOnWithoutItsLeader", "TestFeed_ConvergesAfterChaos"}
+	os.Exit(isolate.Run(m, isolate.Options{First: longest, Around: isolate.FindLeaks}))
 }
 
 // serve runs a server until it is killed, or nobody reads what it says any more.

@@ -27,8 +27,9 @@ type commanded struct {
 	over         <-chan struct{} // closed when its agent's connection has ended
 }
 
-// command has a caller run a command on a new node, until its connection ends.
-func (w *town) command(caller string) *commanded {
+// command has a caller run a command on a new node, until its connection ends. It calls createKey for the caller's key
+// when the node is ready.
+func (w *town) command(createKey func() string) *commanded {
 	w.t.Helper()
 	name := fmt.Sprintf("a-%d", w.next())
 	key, uid := w.join(name)
@@ -67,6 +68,7 @@ func (w *town) command(caller string) *commanded {
 		}
 	}()
 	w.t.Cleanup(func() { cancel(); <-stopped; <-over })
+	caller := createKey()
 	c := &commanded{caller: caller, node: key, left: make(chan error, 1), over: over}
 	calls := w.client(caller)
 	go func() {
@@ -76,6 +78,7 @@ func (w *town) command(caller string) *commanded {
 			case <-began:
 			default:
 				if muster.CodeOf(err) == muster.Unavailable && requests.Err() == nil {
+					time.Sleep(10 * time.Millisecond)
 					continue // its agent has not come yet
 				}
 			}
@@ -107,19 +110,21 @@ func TestExec_EndsWithAKey(t *testing.T) {
 		"its caller's has a new secret": {0, func(c *commanded) {
 			w.must(admin, fmt.Sprintf(`mutation { rotateAccessKey(input: {id: %q}) { revision } }`, idOf(c.caller)))
 		}, muster.Forbidden},
-		"its caller's expires":  {2 * time.Second, func(*commanded) {}, muster.Forbidden},
+		"its caller's expires":  {keyLife, func(*commanded) {}, muster.Forbidden},
 		"its node's is revoked": {0, func(c *commanded) { revoke(c.node) }, muster.Unavailable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			defer func(before *testing.T) { w.t = before }(w.t)
 			w.t = t
-			more := ""
-			if test.lasts > 0 {
-				more = fmt.Sprintf(`, expiresAt: %q`, time.Now().Add(test.lasts).Format(time.RFC3339Nano))
-			}
-			c := w.command(w.key("OPERATOR", more))
+			c := w.command(func() string {
+				more := ""
+				if test.lasts > 0 {
+					more = fmt.Sprintf(`, expiresAt: %q`, time.Now().Add(test.lasts).Format(time.RFC3339Nano))
+				}
+				return w.key("OPERATOR", more)
+			})
 			test.end(c)
-			late := time.After(10 * time.Second)
+			late := time.After(test.lasts + 10*time.Second)
 			select {
 			case err := <-c.left:
 				if muster.CodeOf(err) != test.want {

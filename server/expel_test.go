@@ -63,9 +63,13 @@ func lives(t *testing.T, conn *websocket.Conn) bool {
 	}
 }
 
+// keyLife is enough to connect with a key before it expires, also on a busy machine.
+const keyLife = 4 * time.Second
+
 // A stream ends with its key, at once, whatever ends the key; those of other keys that
 // share its execution continue.
 func TestStreams_EndWithTheirKey(t *testing.T) {
+	t.Parallel()
 	w := newTown(t)
 	soon := func(d time.Duration) string {
 		return fmt.Sprintf(`, expiresAt: %q`, time.Now().Add(d).Format(time.RFC3339Nano))
@@ -86,10 +90,10 @@ func TestStreams_EndWithTheirKey(t *testing.T) {
 		"revoked":                       {func() string { return w.key("VIEWER", "") }, everything, revoke},
 		"rotated without an overlap":    {func() string { return w.key("VIEWER", "") }, everything, rotate("0s")},
 		"rotated, and its overlap over": {func() string { return w.key("VIEWER", "") }, everything, rotate("1s")},
-		"expired":                       {func() string { return w.key("VIEWER", soon(time.Second)) }, everything, func(string) {}},
+		"expired":                       {func() string { return w.key("VIEWER", soon(keyLife)) }, everything, func(string) {}},
 		"opened with a former secret": {func() string {
 			key := w.key("VIEWER", "")
-			rotate("1s")(key)
+			rotate(keyLife.String())(key)
 			return key
 		}, everything, func(string) {}},
 		"of a session whose key is revoked": {func() string {
@@ -113,12 +117,12 @@ func TestStreams_EndWithTheirKey(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			defer func(before *testing.T) { w.t = before }(w.t)
 			w.t = t
+			other := w.watching(w.keys[viewer], everything)
 			key := test.key()
 			query := test.query
 			if query == "" {
 				query = fmt.Sprintf(`subscription { agentRequests(uid: %q, incarnation: 1) { id } }`, w.ids["gone"])
 			}
-			other := w.watching(w.keys[viewer], everything)
 			conn := w.watching(key, query)
 			if !lives(t, conn) {
 				t.Fatal("it ended before its key")

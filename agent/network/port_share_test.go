@@ -10,6 +10,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
 // TestPublisher_SpreadsAPort forwards a port to changing sets of three machines, over TCP and UDP, IPv4 and IPv6.
@@ -37,7 +38,7 @@ func TestPublisher_SpreadsAPort(t *testing.T) {
 			}
 			for _, addr := range []string{nodeAddr + ":80", "[" + nodeAddr6 + "]:80"} {
 				seen := map[string]bool{}
-				for range 100 {
+				for k := 0; k < 100 && (k < load.Size(20, 100) || len(seen) < len(names)); k++ {
 					answer, err := ask(t, prefix+"-other", strings.ToLower(string(protocol)), addr)
 					if err != nil {
 						t.Fatalf("%s %s with %v: %v", protocol, addr, names, err)

@@ -227,10 +227,10 @@ func loops(prefix string) []string {
 // processes returns those that were started with the prefix in an argument, other than this one.
 func processes(prefix string) []int {
 	var pids []int
-	paths, _ := filepath.Glob("/proc/[0-9]*/cmdline")
+	paths, _ := filepath.Glob("/proc/[0-9]*") // a longer pattern would list the directory of each
 	for _, path := range paths {
-		text, _ := os.ReadFile(path)
-		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(path)))
+		text, _ := os.ReadFile(path + "/cmdline")
+		pid, _ := strconv.Atoi(filepath.Base(path))
 		if strings.Contains(string(text), prefix) && pid != os.Getpid() && pid != os.Getppid() {
 			pids = append(pids, pid)
 		}

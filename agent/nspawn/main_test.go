@@ -43,19 +43,7 @@ func TestMain(m *testing.M) {
 	}
 	sweepDead()
 	longest := []string{"TestSystemd_SameTests", "TestDriver_Conforms", "TestSystemd", "TestVolumes_AreSeeded"}
-	os.Exit(isolate.Run(m, isolate.Options{First: longest, Around: runAndFindLeaks}))
-}
-
-// runAndFindLeaks runs a test, and fails if it leaves a goroutine.
-func runAndFindLeaks(run func() int) int {
-	if code := run(); code != 0 {
-		return code
-	}
-	if err := goleak.Find(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return 0
+	os.Exit(isolate.Run(m, isolate.Options{First: longest, Around: isolate.FindLeaks}))
 }
 
 // agent launches one machine, says how, and stays until it is killed.

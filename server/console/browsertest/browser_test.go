@@ -131,7 +131,7 @@ func (j *journal) check(t *testing.T, addr string) {
 func open(t *testing.T, extra ...chromedp.ExecAllocatorOption) (context.Context, *journal) {
 	t.Helper()
 	options := []chromedp.ExecAllocatorOption{
-		chromedp.ExecPath("chromium"), chromedp.UserDataDir(t.TempDir()), chromedp.WindowSize(1400, 900),
+		chromedp.ExecPath("chromium-headless-shell"), chromedp.UserDataDir(t.TempDir()), chromedp.WindowSize(1400, 900),
 		chromedp.Env("TMPDIR="+t.TempDir(), "HOME="+t.TempDir()),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 	}

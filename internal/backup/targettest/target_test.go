@@ -53,7 +53,6 @@ func bucket(t *testing.T) string {
 		args = append(args, "-"+part+".port="+freePort(t), "-"+part+".port.grpc="+freePort(t))
 	}
 	args = append(args, "-s3.port.grpc="+freePort(t))
-	args = append(args, "-master.raftHashicorp") // the default raft takes 20 s to elect a single master
 	server := exec.Command(seaweed(t), args...)
 	server.Stdout, server.Stderr, server.Dir = log, log, dir
 	if err := server.Start(); err != nil {

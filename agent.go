@@ -89,6 +89,8 @@ type Assignments struct {
 	RemoveVolumes []string
 	// VolumeTasks lists the work on volumes. A task that is no longer listed is cancelled.
 	VolumeTasks []*VolumeTask
+	// Volumes has the volumes that the node has or needs. Older servers send none.
+	Volumes []*VolumeAssignment
 }
 
 // Assignment is the requested state of an instance.
@@ -156,6 +158,8 @@ type ReportInstancesInput struct {
 	Features        []string              `json:"features,omitempty"` // nil: unchanged
 	// VolumeTasks has the results of the assigned tasks that have ended.
 	VolumeTasks []VolumeTaskResult `json:"volumeTasks,omitempty"`
+	// VolumeDirectories describes those of Volumes that the agent could examine.
+	VolumeDirectories []VolumeDirectory `json:"volumeDirectories,omitempty"`
 }
 
 // Validate refuses invalid reports.
@@ -164,6 +168,7 @@ func (in *ReportInstancesInput) Validate() error {
 		CheckID("uid", string(in.UID)),
 		checkImages(in.Images),
 		checkVolumeNames("volumes", in.Volumes),
+		checkVolumeDirectories(in.VolumeDirectories),
 		checkFeatures(in.Features),
 		checkReports(in.Instances),
 		checkTaskResults(in.VolumeTasks),

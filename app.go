@@ -29,6 +29,14 @@ const (
 	MaxDeadline      = 48 * time.Hour
 )
 
+// The values of App.DefaultsVersion after 0.
+const (
+	// VolumeDefaults makes an image's VOLUME /tmp temporary, and gives beforeDeploy the volumes of a single replica.
+	VolumeDefaults = 1
+	// CurrentDefaults is the version of new apps.
+	CurrentDefaults = VolumeDefaults
+)
+
 // App is a number of equal replicas. Each is a service in a separate instance.
 type App struct {
 	ID       AppID         `gorm:"column:id;primaryKey" json:"id"`
@@ -51,6 +59,9 @@ type App struct {
 	Rollout   Rollout         `gorm:"column:rollout;serializer:json" json:"rollout"`
 	// Backup has the settings for the backups of its volumes as the user gave them.
 	Backup BackupSettings `gorm:"column:backup;serializer:json" json:"backup"`
+	// DefaultsVersion selects the defaults of the version of muster that created the app, so that an upgrade changes
+	// no app. See CurrentDefaults.
+	DefaultsVersion int `gorm:"column:defaults_version" json:"defaultsVersion,omitempty"`
 	// Baseline is the number of replicas that had room when the last rollout began.
 	Baseline int `gorm:"column:baseline" json:"-"`
 	// ProgressAt is the time of the rollout's last step. Its deadline counts from then.
@@ -192,10 +203,34 @@ func (c *AppConnection) TotalCount() int { return c.Count() }
 type AppPlan struct {
 	Creates bool `json:"creates"`
 	// Release is the number of the new release; 0 if the replicas keep theirs.
-	Release    int           `json:"release"`
-	Changes    []FieldChange `json:"changes"`
-	Placements []Placement   `json:"placements"`
+	Release    int             `json:"release"`
+	Changes    []FieldChange   `json:"changes"`
+	Placements []Placement     `json:"placements"`
+	Volumes    []PlannedVolume `json:"volumes"`
+	Warnings   []Warning       `json:"warnings"`
 }
+
+// PlannedVolume says which data a path has after a change of an app.
+type PlannedVolume struct {
+	Replica string    `json:"replica"` // empty: all replicas
+	Path    string    `json:"path"`
+	Volume  string    `json:"volume"` // its name, or the path of a host directory; empty for UseTemporary
+	Use     VolumeUse `json:"use"`
+	// SharedWith has the other apps and the instances outside of apps that mount the volume.
+	SharedWith []string `json:"sharedWith"`
+}
+
+// VolumeUse is what a change of an app does with a volume.
+type VolumeUse string
+
+// The uses of a volume.
+const (
+	UseKept       VolumeUse = "KEPT"        // it exists, and keeps its data
+	UseNew        VolumeUse = "NEW"         // it is created empty
+	UseShared     VolumeUse = "SHARED"      // others mount it too, or several replicas write to it
+	UseLeftBehind VolumeUse = "LEFT_BEHIND" // it is no longer mounted at the path, and keeps its data
+	UseTemporary  VolumeUse = "TEMPORARY"   // the path is on the disk of the replica, and is deleted with it
+)
 
 // FieldChange is a setting that a deployment changes. From and To are text for people, and empty for no value.
 type FieldChange struct {

@@ -46,6 +46,8 @@ type AppSettings struct {
 	Exclusive *bool `json:"exclusive,omitzero"`
 	// OnePerNode forbids that a node has two replicas, except for one and its replacement.
 	OnePerNode *bool `json:"onePerNode,omitzero"`
+	// TemporaryVolumes lists the VOLUME paths of the image that get no volume. The default of new apps is /tmp.
+	TemporaryVolumes []string `json:"temporaryVolumes,omitzero"`
 }
 
 // RolloutSettings are the fields of Rollout; nil: the default. They are not part of a release.
@@ -71,6 +73,8 @@ type DeployAppInput struct {
 	// number of replicas is no exception.
 	Replace   bool   `json:"replace,omitzero"`
 	RequestID string `json:"requestId,omitzero"`
+	// Acknowledge has the codes of the warnings to omit from the plan and the result.
+	Acknowledge []string `json:"acknowledge,omitzero"`
 }
 
 // AppSettingNames returns the names that DeployAppInput.Reset accepts.
@@ -118,6 +122,8 @@ func (in *DeployAppInput) Validate() error {
 		in.RolloutSettings.validate(),
 		in.BackupSettings.validate(),
 		checkEnv(in.Env),
+		checkTemporaryVolumes(in.TemporaryVolumes),
+		checkWarningCodes("acknowledge", in.Acknowledge),
 		checkWords("beforeDeploy", in.BeforeDeploy),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
 	)

@@ -99,6 +99,10 @@ const (
 	VolumeBackupLate ConditionName = "VOLUME_BACKUP_LATE"
 	// VolumeBackupUnverified: the last test restore of a volume has failed.
 	VolumeBackupUnverified ConditionName = "VOLUME_BACKUP_UNVERIFIED"
+	// VolumeBackupSlow: the last backup of a volume has paused its writers for more than half of the allowed time.
+	VolumeBackupSlow ConditionName = "VOLUME_BACKUP_SLOW"
+	// FilesDamaged: an image or an upload in use is missing or damaged, and no server that answers has an intact copy.
+	FilesDamaged ConditionName = "FILES_DAMAGED"
 	// ServersAtRisk: one of several servers is away or has a problem, or none would take over.
 	ServersAtRisk ConditionName = "SERVERS_AT_RISK"
 	// DiskLow: the disk of the server's data is almost full; everything still works.
@@ -213,6 +217,8 @@ const (
 	FailedService = "SERVICE_FAILED"
 	// AddressUnreachable: an instance has an address outside of its node's network, to which other nodes have no route.
 	AddressUnreachable = "ADDRESS_UNREACHABLE"
+	// MissingVolume: the directory of a volume is gone, or another one is in its place. Object is its name.
+	MissingVolume = "VOLUME_MISSING"
 )
 
 // MaxNodeConditions is the maximum number of conditions in a heartbeat.

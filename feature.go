@@ -17,6 +17,8 @@ const (
 	FeatureVolumeTasks    = "volume-tasks"     // backs up, restores and renames volumes
 	// FeatureRestic is advertised while restic is installed on the node.
 	FeatureRestic = "restic"
+	// FeatureVolumeIDs is advertised by agents that store an id with each volume, and check it before each use.
+	FeatureVolumeIDs = "volume-ids"
 )
 
 // MaxFeatures is the maximum number of features of a node.

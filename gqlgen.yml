@@ -85,6 +85,8 @@ models:
       services: {resolver: true}
       backupPolicy: {resolver: true}
       volumeRecords: {resolver: true}
+  VolumeDirectoryInput:
+    model: github.com/muster-cloud/muster.VolumeDirectory
   VolumeBackupInput:
     model: github.com/muster-cloud/muster.VolumeBackup
   VolumeTaskResultInput:

@@ -81,6 +81,8 @@ type Node struct {
 	Volumes         []string `gorm:"column:volumes;serializer:json" json:"volumes"`
 	RemovingVolumes []string `gorm:"column:removing_volumes;serializer:json" json:"removingVolumes,omitempty"`
 	HostPaths       []string `gorm:"column:host_paths;serializer:json" json:"hostPaths"`
+	// VolumeIdentities is sorted by name. It also has the volumes that are missing.
+	VolumeIdentities []VolumeIdentity `gorm:"column:volume_identities;serializer:json" json:"volumeIds,omitempty"`
 	// DiskLimits reports whether the node can enforce disk limits of instances.
 	DiskLimits bool `gorm:"column:disk_limits" json:"diskLimits,omitempty"`
 	// Features lists the features of its agent, such as FeatureUploads, sorted.
@@ -117,6 +119,7 @@ func (n *Node) Clone() *Node {
 	c.Volumes, c.RemovingVolumes, c.HostPaths = slices.Clone(n.Volumes), slices.Clone(n.RemovingVolumes), slices.Clone(n.HostPaths)
 	c.Conditions = slices.Clone(n.Conditions)
 	c.Features = slices.Clone(n.Features)
+	c.VolumeIdentities = slices.Clone(n.VolumeIdentities)
 	c.AgentLabels, c.LabelEdits = n.AgentLabels.Clone(), n.LabelEdits.Clone()
 	return &c
 }
@@ -251,6 +254,8 @@ type RegisterNodeInput struct {
 	AppliedRevision int64                 `json:"appliedRevision"`
 	Instances       []InstanceReportInput `json:"instances"`
 	Features        []string              `json:"features,omitempty"`
+	// VolumeDirectories describes those of Volumes that the agent could examine.
+	VolumeDirectories []VolumeDirectory `json:"volumeDirectories,omitempty"`
 }
 
 // Validate refuses invalid input, and converts the address to its canonical form.
@@ -286,6 +291,7 @@ func (in *RegisterNodeInput) Validate() error {
 		CheckMap("labels", in.Labels),
 		checkImages(in.Images),
 		checkVolumeNames("volumes", in.Volumes),
+		checkVolumeDirectories(in.VolumeDirectories),
 		checkHostPaths("hostPaths", in.HostPaths),
 		checkFeatures(in.Features),
 		checkReports(in.Instances),

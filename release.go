@@ -20,6 +20,8 @@ type Release struct {
 	EnvNames     []string           `gorm:"column:env_names;serializer:json" json:"envNames"`
 	Exclusive    bool               `gorm:"column:exclusive" json:"exclusive"`
 	OnePerNode   bool               `gorm:"column:one_per_node" json:"onePerNode"`
+	// TemporaryVolumes lists the VOLUME paths of the image that stay on the disk of each replica.
+	TemporaryVolumes []string `gorm:"column:temporary_volumes;serializer:json" json:"temporaryVolumes,omitempty"`
 	// ImageDigest pins the image; empty for a local image of the nodes.
 	ImageDigest string `gorm:"column:image_digest" json:"imageDigest"`
 	// OCI describes the pinned image without its layers; nil for a file tree.
@@ -65,7 +67,20 @@ func (r *Release) OwnVolumes() []string {
 	if r.OCI == nil {
 		return nil
 	}
-	return r.OCI.Config.Unmounted(r.Spec.Volumes)
+	temporary := func(path string) bool { return slices.Contains(r.TemporaryVolumes, path) }
+	durable := ImageConfig{Volumes: slices.DeleteFunc(slices.Clone(r.OCI.Config.Volumes), temporary)}
+	return durable.Unmounted(r.Spec.Volumes)
+}
+
+// SharedVolumes returns the names of the volumes whose mounts are acknowledged as shared.
+func (r *Release) SharedVolumes() []string {
+	names := []string{}
+	for _, m := range r.Settings.Volumes {
+		if m.Shared && m.Name != "" {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // KeepsData reports whether replicas write to volumes, which two processes may not be able to use at the same time.

@@ -42,7 +42,22 @@ func NewRelease(app *App, s AppSettings, env Map, image *Image) (*Release, error
 		return nil, err
 	}
 	r.Spec = spec.withDefaults()
+	r.TemporaryVolumes = s.temporaryOf(app, r.OwnVolumes())
 	return r, nil
+}
+
+// temporaryOf returns those of an image's VOLUME paths that get no volume.
+func (s AppSettings) temporaryOf(app *App, declared []string) (paths []string) {
+	temporary := s.TemporaryVolumes
+	if temporary == nil && app.DefaultsVersion >= VolumeDefaults {
+		temporary = []string{"/tmp"}
+	}
+	for _, path := range declared {
+		if slices.Contains(temporary, path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
 }
 
 // service returns the settings as those of one service, with the defaults of apps that do not depend on the image.
@@ -92,6 +107,10 @@ func (in DeployServiceInput) withDefaults() DeployServiceInput {
 	in.Env, in.SkipImageCheck, in.Restart = nil, false, new(in.Restart.WithDefaults())
 	in.SHA256 = cmp.Or(in.SHA256, UploadChecksum(in.DeployURL))
 	in.StopSignal = cmp.Or(in.StopSignal, "SIGTERM") // without one, a removal kills the process
+	in.Volumes = slices.Clone(in.Volumes)
+	for i := range in.Volumes {
+		in.Volumes[i].Shared = false // an acknowledgement replaces no replica
+	}
 	in.Checks = slices.Clone(in.Checks)
 	for i := range in.Checks {
 		in.Checks[i] = in.Checks[i].WithDefaults()

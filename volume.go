@@ -36,6 +36,8 @@ type VolumeMount struct {
 	HostPath string `json:"hostPath,omitempty"` // on the node, as allowed by its agent
 	Path     string `json:"path"`               // in the instance
 	ReadOnly bool   `json:"readOnly,omitempty"`
+	// Shared acknowledges that the volume has other writers, or belongs to another app.
+	Shared bool `json:"shared,omitempty"`
 }
 
 // Volume is a named directory on a node that persists after the instances that use it.
@@ -44,6 +46,9 @@ type Volume struct {
 	NodeUID NodeUID
 	// Removing reports that the volume was removed but its node has not confirmed this yet.
 	Removing bool
+	// ID is the random id that is also stored with its data; empty until its node has reported one.
+	ID     string
+	Status VolumeStatus
 }
 
 // RemoveVolumeInput identifies a volume to remove.
@@ -51,6 +56,8 @@ type RemoveVolumeInput struct {
 	Name string
 	// NodeID is the id or uid of its node; nil if only one node has a volume of this name.
 	NodeID *string
+	// Force also removes the volume of a stopped app, which then starts with an empty one.
+	Force bool
 }
 
 // Validate refuses invalid input.
@@ -181,6 +188,18 @@ func checkHostPaths(field string, paths []string) error {
 	}
 	for _, p := range paths {
 		if err := CheckPath(field, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkTemporaryVolumes(paths []string) error {
+	if len(paths) > MaxVolumeMounts {
+		return InvalidField("temporaryVolumes", "there are %d, at most %d are allowed", len(paths), MaxVolumeMounts)
+	}
+	for _, p := range paths {
+		if err := CheckPath("temporaryVolumes", p); err != nil {
 			return err
 		}
 	}

@@ -91,6 +91,8 @@ type VolumeBackup struct {
 	ID   string    `json:"id"`   // the first 8 digits of the snapshot's id
 	At   time.Time `json:"at"`   // it has everything that was written before
 	Size int64     `json:"size"` // of the files in bytes; 0: unknown
+	// VolumeID is the id of the volume that was backed up; empty: unknown.
+	VolumeID string `json:"volumeId,omitempty"`
 }
 
 // VolumeRecord describes a volume that belongs to an app or has backups. It outlasts the volume and its node.
@@ -99,6 +101,12 @@ type VolumeRecord struct {
 	// Home is the node that last had the volume of an app; empty if the volume may be created again. It keeps an app
 	// from starting with an empty volume after that node is gone.
 	Home NodeUID `gorm:"column:home" json:"home"`
+	// VolumeID is the id of the volume on Home; empty if it has none yet.
+	VolumeID string `gorm:"column:volume_id" json:"volumeId,omitempty"`
+	// Superseded has the ids of the copies that restores and recoveries have given up, oldest first.
+	Superseded []string `gorm:"column:superseded;serializer:json" json:"superseded,omitempty"`
+	// Owner is the path of the app that used the volume first, which may have been removed since; empty for none.
+	Owner string `gorm:"column:owner" json:"owner,omitempty"`
 	// App is the path of the app whose settings apply; empty for none.
 	App     string         `gorm:"column:app" json:"app"`
 	Every   time.Duration  `gorm:"column:every" json:"every"`                     // between backups; 0: no schedule
@@ -107,6 +115,8 @@ type VolumeRecord struct {
 	AttemptedAt  *time.Time    `gorm:"column:attempted_at" json:"attemptedAt"`
 	Failure      string        `gorm:"column:failure" json:"failure"`
 	Verification *Verification `gorm:"column:verification;serializer:json" json:"verification"` // the last one
+	// Paused is the time for which the last backup has paused the writers.
+	Paused time.Duration `gorm:"column:paused" json:"paused"`
 	// Verified is the id of the newest backup that was found restorable. It is always retained.
 	Verified string `gorm:"column:verified" json:"verified"`
 	// Kept lists the copies that restores have replaced.
@@ -160,6 +170,8 @@ type RestoreVolumeInput struct {
 	Backup string  `json:"backup,omitzero"` // empty: the newest
 	As     string  `json:"as,omitzero"`     // name of the restored volume; empty: Name
 	NodeID *string `json:"nodeId,omitzero"` // nil: the node of the volume if that is HEALTHY, else any
+	// Alone leaves out the volumes that were backed up together with it. As implies it.
+	Alone bool `json:"alone,omitzero"`
 }
 
 // Validate refuses invalid input.
@@ -175,7 +187,7 @@ func (in *RestoreVolumeInput) Validate() error {
 // RecoverAppInput requests that the replicas of a lost node start elsewhere.
 type RecoverAppInput struct {
 	ID     AppID   `json:"id"`
-	Backup string  `json:"backup,omitzero"` // empty: the newest; only for an app with one lost volume
+	Backup string  `json:"backup,omitzero"` // empty: the newest; it also selects those made together with it
 	NodeID *string `json:"nodeId,omitzero"` // nil: any that fits
 	Empty  bool    `json:"empty,omitzero"`  // start with empty volumes
 }

@@ -65,6 +65,8 @@ type JobVolume struct {
 	KeptAs string     `json:"keptAs"` // the new name of a volume that has the name As
 	// Temporary is the volume into which the backup is downloaded.
 	Temporary string `json:"temporary,omitempty"`
+	// VolumeID is the id of the volume to back up or set aside; empty if it has none. Other directories are left alone.
+	VolumeID string `json:"volumeId,omitempty"`
 }
 
 // VolumeJobKind is the purpose of a job.

@@ -82,8 +82,9 @@ type Agent struct {
 	port   port       // for nudges
 	ports  chan port  // to serve, one after the other
 
-	mu    sync.Mutex
-	state state
+	mu      sync.Mutex
+	state   state
+	volumes volumeState
 }
 
 // state is shared by the agent's goroutines. mu guards all of it.
@@ -211,6 +212,8 @@ func (a *Agent) Run(ctx context.Context) error {
 	group.Go(func() error { return a.watchNetwork(ctx) })
 	group.Go(func() error { return a.reconcile(ctx) })
 	group.Go(func() error { return a.runVolumeTasks(ctx) })
+	group.Go(func() error { return a.watchVolumes(ctx) })
+	group.Go(func() error { return a.measureVolumes(ctx) })
 	group.Go(func() error { return a.services.Run(ctx) })
 	err = group.Wait()
 	a.sessions.Wait()

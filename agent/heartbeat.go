@@ -65,6 +65,7 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 		Incarnation: is.Incarnation, Version: a.o.Version, BootID: a.o.BootID,
 		Images: report.Images, Volumes: report.Volumes, HostPaths: a.hostPaths(), DiskLimits: diskLimits,
 		Epoch: report.Epoch, AppliedRevision: report.AppliedRevision, Instances: report.Instances,
+		VolumeDirectories: report.VolumeDirectories,
 	}
 	a.mu.Unlock()
 	input.Features = a.features()

@@ -209,7 +209,7 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 		a.passDue.raise()
 		a.reportDue.raise()
 	}()
-	if !a.pull(ctx, s) { // before taking a slot, so that other steps need not wait
+	if !a.pull(ctx, s) || !a.awaitVolumes(ctx, s) { // before taking a slot, so that other steps need not wait
 		return
 	}
 	select {
@@ -217,7 +217,8 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 	case <-ctx.Done():
 		return
 	}
-	if ctx.Err() != nil {
+	// A disk may have gone while the step waited for its slot. The next pass then finds out.
+	if confirmed, _ := a.prepareVolumes(ctx, s); !confirmed || ctx.Err() != nil {
 		<-slots
 		return
 	}

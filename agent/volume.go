@@ -26,6 +26,10 @@ func (a *Agent) inventoryVolumes(ctx context.Context, r *muster.ReportInstancesI
 		names = names[:muster.MaxVolumes]
 	}
 	r.Volumes = names
+	r.VolumeDirectories = a.readDirectories(names)
+	for k, d := range r.VolumeDirectories {
+		r.VolumeDirectories[k].Size = a.volumes.sizeOf(d).bytes
+	}
 	return nil
 }
 
@@ -73,7 +77,7 @@ func (a *Agent) removeVolumes(ctx context.Context) (remove func()) {
 			if !a.unwanted(name) { // newer assignments may need it again
 				continue
 			}
-			if err := host.RemoveVolume(ctx, name); err != nil && ctx.Err() == nil {
+			if err := a.removeVolume(ctx, host, name); err != nil && ctx.Err() == nil {
 				a.o.Logger.Warn("a volume could not be removed", "node", a.o.ID, "volume", name, "err", err)
 			}
 		}

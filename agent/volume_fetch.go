@@ -13,6 +13,7 @@ import (
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/replace"
 	"github.com/muster-cloud/muster/internal/restic"
+	"github.com/muster-cloud/muster/internal/volumedir"
 )
 
 // fetch lists the backups of the volumes, and for a FetchTask restores one of each as its temporary volume.
@@ -66,6 +67,9 @@ func (t *volumeTask) download(ctx context.Context, o muster.JobVolume, b *muster
 		return errors.Join(err, t.host.RemoveVolume(ctx, stage))
 	}
 	if err := os.Rename(filepath.Join(target, o.Name), filepath.Join(t.dir, o.Temporary)); err != nil {
+		return err
+	}
+	if err := volumedir.Renew(filepath.Join(t.dir, o.Temporary)); err != nil { // the original may still exist
 		return err
 	}
 	// If a power failure undid the rename, the next task would take the volume for installed.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/internal/agentport"
 	"github.com/muster-cloud/muster/internal/restic"
+	"github.com/muster-cloud/muster/internal/volumedir"
 )
 
 // volumeHost is a driver that can run volume tasks.
@@ -30,7 +32,11 @@ type taskID struct {
 // features returns the features of this agent on its node.
 func (a *Agent) features() []string {
 	features := muster.Features()
-	if _, ok := a.o.Driver.(volumeHost); ok && restic.Installed() {
+	if _, ok := a.o.Driver.(volumeHost); !ok {
+		return features
+	}
+	features = append(features, muster.FeatureVolumeIDs)
+	if restic.Installed() {
 		features = append(features, muster.FeatureRestic)
 	}
 	if a.movedPort() != 0 {
@@ -121,7 +127,7 @@ func (a *Agent) noteResult(ctx context.Context, t *volumeTask) {
 func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 	var able bool
 	transport, connected := a.o.Registry.(restic.Transport)
-	if t.host, able = a.o.Driver.(volumeHost); !able || !connected {
+	if t.host, able = a.o.Driver.(volumeHost); !able || !connected && t.Kind != muster.RenameTask {
 		return errors.New("this node cannot back up or restore volumes")
 	}
 	if err := t.checkNames(); err != nil {
@@ -139,6 +145,9 @@ func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 	defer t.session.Close()
 	switch t.Kind {
 	case muster.BackupTask:
+		if err := a.checkBackupSources(t); err != nil {
+			return err
+		}
 		return a.backUp(ctx, t)
 	case muster.FetchTask, muster.ListTask:
 		return t.fetch(ctx)
@@ -168,7 +177,7 @@ func (t *volumeTask) note(name, used string, backups []muster.VolumeBackup) {
 func (a *Agent) renameVolumes(ctx context.Context, t *volumeTask) error {
 	away := a.complaint("a volume cannot be renamed yet")
 	for _, o := range t.Volumes {
-		for err := t.rename(ctx, o); err != nil; err = t.rename(ctx, o) {
+		for err := a.renameVolume(ctx, t, o); err != nil; err = a.renameVolume(ctx, t, o) {
 			t.result.Failure = muster.Printable(err.Error(), muster.MaxReasonBytes)
 			a.noteResult(ctx, t)
 			if away.log(ctx, err, time.Second); !sleep(ctx, time.Second, nil) {
@@ -180,19 +189,32 @@ func (a *Agent) renameVolumes(ctx context.Context, t *volumeTask) error {
 	return nil
 }
 
-// rename skips the steps that an earlier attempt has taken.
-func (t *volumeTask) rename(ctx context.Context, o muster.JobVolume) error {
+// renameVolume skips the steps that an earlier attempt has taken.
+func (a *Agent) renameVolume(ctx context.Context, t *volumeTask, o muster.JobVolume) error {
+	a.volumes.changes.Lock()
+	defer a.volumes.changes.Unlock()
 	have, err := t.host.Volumes(ctx)
 	if err != nil || o.Temporary != "" && !slices.Contains(have, o.Temporary) {
 		return err
 	}
 	if slices.Contains(have, o.As) && !slices.Contains(have, o.KeptAs) {
-		err = t.host.RenameVolume(ctx, o.As, o.KeptAs)
+		d, err := volumedir.Read(filepath.Join(t.dir, o.As))
+		if err != nil || o.VolumeID != "" && d.ID != o.VolumeID { // the job is about another copy
+			return err
+		}
+		if err := t.moveVolume(ctx, o.As, o.KeptAs); err != nil {
+			return err
+		}
 	}
-	if err != nil || o.Temporary == "" {
-		return err
+	if o.Temporary == "" {
+		return nil
 	}
-	return t.host.RenameVolume(ctx, o.Temporary, o.As)
+	return t.moveVolume(ctx, o.Temporary, o.As)
+}
+
+func (t *volumeTask) moveVolume(ctx context.Context, from, to string) error {
+	return volumedir.Rename(filepath.Join(t.dir, from), filepath.Join(t.dir, to),
+		func() error { return t.host.RenameVolume(ctx, from, to) })
 }
 
 // resultsLocked returns the results of the tasks that have ended.

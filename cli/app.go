@@ -62,10 +62,13 @@ func (a *app) appScaleCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			o, err := api.ScaleApp(c.Context(), muster.ScaleAppInput{ID: muster.AppID(args[0]), Replicas: replicas})
+			d, err := api.ScaleAppWithWarnings(c.Context(),
+				muster.ScaleAppInput{ID: muster.AppID(args[0]), Replicas: replicas})
 			if err != nil {
 				return err
 			}
+			a.printVolumeOutcome(d)
+			o := d.App
 			if !w.wanted { // the plan only adds a warning
 				in := muster.DeployAppInput{Project: o.Project, Name: o.Name}
 				if plan, err := api.PlanApp(c.Context(), in); err == nil && o.Desired == muster.WantRunning {

@@ -74,6 +74,7 @@ func (a *app) deployApp(ctx context.Context, api *client.Client, d *appFlags, in
 	}
 	plan, err := withImage(ctx, a, api, image, func() (*muster.AppPlan, error) { return api.PlanApp(ctx, in) })
 	if d.plan && err == nil {
+		defer a.printWarnings(plan.Warnings)
 		return a.write(plan, func(w io.Writer) { a.printPlan(w, in.Name, plan) })
 	}
 	// With a key of the user's, the plan may refuse what has been deployed under that key already.
@@ -83,6 +84,9 @@ func (a *app) deployApp(ctx context.Context, api *client.Client, d *appFlags, in
 	deployed, err := api.DeployApp(ctx, in)
 	if err != nil {
 		return err
+	}
+	if plan != nil && len(deployed.Volumes) == 0 { // the first answer was lost, and a repeated one has neither
+		deployed.Volumes, deployed.Warnings = plan.Volumes, plan.Warnings
 	}
 	if plan != nil && !d.service.wait.wanted {
 		a.warnOfWaiting(plan)
@@ -166,6 +170,10 @@ func (a *app) printPlan(w io.Writer, name string, plan *muster.AppPlan) {
 	}
 	_, _ = fmt.Fprintf(w, "%s %s\n", name, summary)
 	printChanges(w, plan.Changes)
+	if len(plan.Volumes) > 0 {
+		_, _ = fmt.Fprintln(w)
+		printPlannedVolumes(w, plan.Volumes)
+	}
 	if len(plan.Placements) == 0 {
 		return
 	}

@@ -22,6 +22,7 @@ type appFlags struct {
 	deadline                     time.Duration
 	beforeDeploy                 string
 	removeEnv, reset             []string
+	temporary, acknowledge       []string
 	backup                       appBackupFlags
 	exclusive, onePerNode        bool
 	plan, pull                   bool
@@ -32,11 +33,12 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 	shared := pflag.NewFlagSet("", pflag.ContinueOnError)
 	d.service.declare(shared)
 	usages := map[string]string{
-		"type":   "`TYPE` of a replica, which sets CPU and memory: NANO, MICRO, SMALL, MEDIUM or LARGE; at first SMALL",
-		"image":  "`IMAGE` to run: a name, or a reference such as nginx:1.27; at first minimal",
-		"node":   "the only `NODE` for the replicas, by id or uid",
-		"volume": "volume that all replicas mount, as `NAME:/PATH` or /HOST/PATH:/PATH; append :ro for read-only",
-		"check":  "health check, `KEY=VALUE,…` or none; may be repeated",
+		"type":  "`TYPE` of a replica, which sets CPU and memory: NANO, MICRO, SMALL, MEDIUM or LARGE; at first SMALL",
+		"image": "`IMAGE` to run: a name, or a reference such as nginx:1.27; at first minimal",
+		"node":  "the only `NODE` for the replicas, by id or uid",
+		"volume": "volume that all replicas mount, as `NAME:/PATH` or /HOST/PATH:/PATH; append :ro for read-only, " +
+			"or :shared if several writers are intended",
+		"check": "health check, `KEY=VALUE,…` or none; may be repeated",
 		"publish": "`PORT` on the node that leads to its replicas: a number, any for a free one for each replica, or " +
 			"none; append /udp for UDP; with ADDRESS: before it, other machines reach it at this address of the node",
 		"register":         "entry in the discovery feed, `KEY=VALUE,…` or none; may be repeated",
@@ -67,6 +69,9 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 	f.BoolVar(&d.exclusive, "exclusive", false,
 		"never run a replica beside its replacement; without a volume, it stops when its node loses the server")
 	f.BoolVar(&d.onePerNode, "one-per-node", false, "let replicas wait rather than put two on a node")
+	f.StringArrayVar(&d.temporary, "temporary-volume", nil,
+		"`PATH` of an image's VOLUME whose files may end with each replica, or none; may be repeated; /tmp for a new app")
+	f.StringSliceVar(&d.acknowledge, "acknowledge", nil, "`CODE` of a warning to omit; may be repeated")
 	d.backup.declare(f)
 	f.StringSliceVar(&d.removeEnv, "remove-env", nil, "`NAME` of a variable to remove; may be repeated")
 	f.StringSliceVar(&d.reset, "reset", nil,
@@ -103,6 +108,7 @@ func (d *appFlags) input(
 		return in, err
 	}
 	in.Env, in.RemoveEnv, in.RequestID = overlaid(in.Env, env), d.removeEnv, s.requestID
+	in.Acknowledge = d.acknowledge
 	d.origin.service = muster.DeployServiceInput{Checks: in.Checks, RegisterWhenStable: in.RegisterWhenStable}
 	if in.Port != nil {
 		d.origin.service.Port = *in.Port
@@ -157,6 +163,8 @@ func (d *appFlags) instance(in *muster.DeployAppInput) (err error) {
 	if f.Changed("capability") {
 		in.Capabilities = n.capabilities
 	}
+	asGiven := func(path string) (string, error) { return path, nil }
+	in.TemporaryVolumes, _ = readList(d.temporary, in.TemporaryVolumes, asGiven)
 	if f.Changed("volume") {
 		in.Volumes, err = volumeMounts(n.volumes)
 	}

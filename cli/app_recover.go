@@ -13,7 +13,8 @@ import (
 )
 
 const appRecoverLong = `Start the replicas of a lost node on other nodes, with the newest backups of their
-volumes, and wait until they run. What was written after those backups is not there.
+volumes, and wait until they run. What was written after those backups is not there. This
+also recovers an app whose volume is missing because its disk is lost.
 
 If the lost node returns, its replicas are stopped. Its volumes are renamed and kept, so
 that you can copy newer data from them.`
@@ -33,7 +34,8 @@ func (a *app) appRecoverCommand() *cobra.Command {
 			return a.recoverApp(c.Context(), in, detach)
 		},
 	}
-	c.Flags().StringVar(&in.Backup, "backup", "", "`ID` of the backup, if one volume is lost; if unset, the newest")
+	c.Flags().StringVar(&in.Backup, "backup", "",
+		"`ID` of a backup, which also selects those made together with it; if unset, the newest")
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volumes, by id or uid; if unset, any that fits")
 	c.Flags().BoolVar(&in.Empty, "empty", false, "start with empty volumes, without the data")
 	detachFlag(c, &detach)

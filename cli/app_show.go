@@ -195,9 +195,8 @@ func releaseFields(r *client.Release) []string {
 		checks[i] = checkText(c, s.Port) + " every " + span(c.Interval)
 	}
 	for i, m := range s.Volumes {
-		if volumes[i] = m.Name + m.HostPath + ":" + m.Path; m.ReadOnly {
-			volumes[i] += ":ro"
-		}
+		m.Shared = slices.Contains(r.SharedVolumes, m.Name)
+		volumes[i] = mountText(m)
 	}
 	publish := ""
 	if p := s.Publish; p != nil {
@@ -209,7 +208,8 @@ func releaseFields(r *client.Release) []string {
 		"before deploy", words(r.BeforeDeploy), "environment", strings.Join(r.EnvNames, ", "),
 		"user", s.User, "directory", s.Dir,
 		"size", fmt.Sprintf("%d%% of a core, %d MiB", s.CPULimit, s.MemLimitMB), "disk MiB", positive(s.DiskLimitMB),
-		"volumes", strings.Join(volumes, ", "), "capabilities", strings.Join(s.Capabilities, ", "),
+		"volumes", strings.Join(volumes, ", "), "temporary", strings.Join(r.TemporaryVolumes, ", "),
+		"capabilities", strings.Join(s.Capabilities, ", "),
 		"labels", pairs(*cmp.Or(s.Labels, &muster.Map{})), "node", *cmp.Or(s.NodeID, new("")),
 		"node selector", pairs(*cmp.Or(s.NodeSelector, &muster.Map{})), "placement", placementText(r),
 		"port", positive(s.Port), "publish", publish, "checks", strings.Join(checks, ", "),

@@ -30,6 +30,7 @@ func (a *app) finishDeployment(ctx context.Context, api *client.Client, d *clien
 	if a.format == formatTable && (d.Release.Number > 1 || d.App.CurrentRelease != 0) { // at first, all is new
 		printChanges(a.std.Err, d.Changes)
 	}
+	a.printVolumeOutcome(d)
 	wait := appWait{api: api, app: d.App, release: d.Release}
 	failure := a.awaitApp(ctx, &wait, w)
 	if _, missed := errors.AsType[*waitError](failure); failure != nil && !missed {

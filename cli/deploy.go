@@ -203,6 +203,7 @@ func (a *app) serviceDeployCommand() *cobra.Command {
 			if err != nil {
 				return d.origin.explain(err)
 			}
+			a.warnOfInstance(c.Context(), api, service.InstanceID, input.Volumes)
 			return a.finishService(c.Context(), api, service, d.wait.service(serviceHealthy))
 		},
 	}

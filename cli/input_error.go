@@ -58,6 +58,7 @@ func flagOfField(field string) (flag, below string) {
 		"type": "--type", "cpuLimit": "--cpus", "memLimitMb": "--memory", "diskLimitMb": "--disk",
 		"entrypoint": "--entrypoint", "capabilities": "--capability", "stopSignal": "--stop-signal",
 		"image": "--image", "volumes": "--volume", "labels": "--label",
+		"temporaryVolumes": "--temporary-volume", "acknowledge": "--acknowledge",
 		"nodeId": "--node", "nodeSelector": "--selector", "queueTimeout": "--queue-timeout",
 		"deployUrl": "--url", "sha256": "--sha256", "env": "--env", "user": "--user", "dir": "--dir",
 		"port": "--port", "publish": "--publish", "checks": "--check", "registerWhenStable": "--register",

@@ -64,6 +64,7 @@ func (a *app) launchCommand() *cobra.Command {
 			if err != nil {
 				return l.origin.explain(err)
 			}
+			a.warnOfInstance(c.Context(), api, instance.ID, input.Volumes)
 			return a.finish(c.Context(), api, instance, l.wait.goal(running))
 		},
 	}

@@ -58,7 +58,10 @@ func (a *app) scheduleBackups(ctx context.Context, name string, every time.Durat
 
 const volumeRestoreLong = `Restore a backup as a volume, and wait for the result. No instance may use the volume;
 stop its app first. A volume that has the name is renamed and kept, on every node. For
-the app of a lost node, muster app recover does all steps.`
+the app of a lost node, muster app recover does all steps.
+
+The volumes of an app that were backed up together are restored together, except with
+--as or --alone.`
 
 func (a *app) volumeRestoreCommand() *cobra.Command {
 	var in muster.RestoreVolumeInput
@@ -78,6 +81,7 @@ func (a *app) volumeRestoreCommand() *cobra.Command {
 	}
 	c.Flags().StringVar(&in.Backup, "backup", "", "`ID` of the backup; if unset, the newest")
 	c.Flags().StringVar(&in.As, "as", "", "`NAME` of the restored volume, to leave the present one as it is")
+	c.Flags().BoolVar(&in.Alone, "alone", false, "leave out the volumes that were backed up together with it")
 	c.Flags().StringVar(&node, "node", "", "`NODE` for the volume, by id or uid; if unset, its present one or any")
 	detachFlag(c, &detach)
 	return c

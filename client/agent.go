@@ -21,6 +21,10 @@ type Registration = operations.Registration
 func (c *Client) RegisterNode(ctx context.Context, input muster.RegisterNodeInput) (*Registration, error) {
 	c.advertising(input.Features)
 	registration, err := c.registerNode(ctx, input)
+	if input.VolumeDirectories != nil && lacksField(err) {
+		input.VolumeDirectories = nil
+		registration, err = c.registerNode(ctx, input)
+	}
 	if input.Features != nil && lacksField(err) {
 		input.Features = nil
 		registration, err = c.registerNode(ctx, input)
@@ -85,6 +89,22 @@ func withoutNewFields(reports []muster.InstanceReportInput) []muster.InstanceRep
 	return out
 }
 
+// withoutVolumeIDs returns results whose backups do not name their volume's id, which older servers refuse.
+func withoutVolumeIDs(results []muster.VolumeTaskResult) []muster.VolumeTaskResult {
+	out := slices.Clone(results)
+	for i := range out {
+		out[i].Volumes = slices.Clone(out[i].Volumes)
+		for k := range out[i].Volumes {
+			o := &out[i].Volumes[k]
+			o.Backups = slices.Clone(o.Backups)
+			for n := range o.Backups {
+				o.Backups[n].VolumeID = ""
+			}
+		}
+	}
+	return out
+}
+
 func (c *Client) heartbeat(ctx context.Context, input muster.HeartbeatInput) (*muster.Beat, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*muster.Beat, error) {
 		answer, err := operations.Heartbeat(ctx, api, input)
@@ -144,6 +164,11 @@ func (c *Client) ReportInstances(ctx context.Context, input muster.ReportInstanc
 	}
 	c.advertising(input.Features)
 	remove, err = c.reportInstances(ctx, input)
+	if len(input.VolumeDirectories)+len(input.VolumeTasks) > 0 && lacksField(err) {
+		input.VolumeDirectories = nil
+		input.VolumeTasks = withoutVolumeIDs(input.VolumeTasks)
+		remove, err = c.reportInstances(ctx, input)
+	}
 	if input.Features != nil && lacksField(err) {
 		input.Features = nil
 		remove, err = c.reportInstances(ctx, input)

@@ -25,6 +25,9 @@ type Deployment struct {
 	// Release is to be rolled out. It may run already.
 	Release *Release             `json:"release"`
 	Changes []muster.FieldChange `json:"changes"`
+	// Volumes and Warnings are empty for a restart, for a repeated request, and from an older server.
+	Volumes  []muster.PlannedVolume `json:"volumes,omitempty"`
+	Warnings []muster.Warning       `json:"warnings,omitempty"`
 }
 
 func noApp(id muster.AppID) error { return missing("there is no app %q: see the list of apps", id) }
@@ -120,7 +123,8 @@ func (c *Client) DeployApp(ctx context.Context, input muster.DeployAppInput) (*D
 		if err != nil || answer.DeployApp == nil {
 			return nil, err
 		}
-		return &Deployment{answer.DeployApp.App, answer.DeployApp.Release, answer.DeployApp.Changes}, nil
+		d := answer.DeployApp
+		return &Deployment{d.App, d.Release, d.Changes, d.Volumes, d.Warnings}, nil
 	})
 }
 
@@ -135,6 +139,19 @@ func (c *Client) ScaleApp(ctx context.Context, input muster.ScaleAppInput) (*App
 	})
 }
 
+// ScaleAppWithWarnings is ScaleApp that also returns the volumes of the replicas, and the warnings about them. The
+// result has no release and no changes.
+func (c *Client) ScaleAppWithWarnings(ctx context.Context, input muster.ScaleAppInput) (*Deployment, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Deployment, error) {
+		answer, err := operations.ScaleAppWithWarnings(ctx, api, input)
+		if err != nil || answer.ScaleApp == nil {
+			return nil, err
+		}
+		d := answer.ScaleApp
+		return &Deployment{App: d.App, Volumes: d.Volumes, Warnings: d.Warnings}, nil
+	})
+}
+
 // RollbackApp rolls an earlier release out again. For retries, see DeployApp.
 func (c *Client) RollbackApp(ctx context.Context, input muster.RollbackAppInput) (*Deployment, error) {
 	if input.RequestID == "" {
@@ -145,7 +162,8 @@ func (c *Client) RollbackApp(ctx context.Context, input muster.RollbackAppInput)
 		if err != nil || answer.RollbackApp == nil {
 			return nil, err
 		}
-		return &Deployment{answer.RollbackApp.App, answer.RollbackApp.Release, answer.RollbackApp.Changes}, nil
+		d := answer.RollbackApp
+		return &Deployment{d.App, d.Release, d.Changes, d.Volumes, d.Warnings}, nil
 	})
 }
 
@@ -159,7 +177,8 @@ func (c *Client) RestartApp(ctx context.Context, input muster.RestartAppInput) (
 		if err != nil || answer.RestartApp == nil {
 			return nil, err
 		}
-		return &Deployment{answer.RestartApp.App, answer.RestartApp.Release, answer.RestartApp.Changes}, nil
+		d := answer.RestartApp
+		return &Deployment{App: d.App, Release: d.Release, Changes: d.Changes}, nil
 	})
 }
 

@@ -214,3 +214,11 @@ bindings:
     type: github.com/muster-cloud/muster.Verification
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalVerification
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalVerification
+  Warning:
+    type: github.com/muster-cloud/muster.Warning
+  PlannedVolume:
+    type: github.com/muster-cloud/muster.PlannedVolume
+  VolumeStatus:
+    type: github.com/muster-cloud/muster.VolumeStatus
+  AcceptVolumeInput:
+    type: github.com/muster-cloud/muster.AcceptVolumeInput

@@ -46,7 +46,7 @@ func (c *Client) AllVolumes(ctx context.Context, node *string) iter.Seq2[*Volume
 }
 
 // RemoveVolume deletes a volume and its files. node (id or uid) can be nil if only one node has the volume. It returns
-// CONFLICT if an instance uses the volume.
+// CONFLICT if an instance or an app uses the volume.
 func (c *Client) RemoveVolume(ctx context.Context, name string, node *string) (*Volume, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Volume, error) {
 		answer, err := operations.RemoveVolume(ctx, api, name, node)
@@ -55,4 +55,38 @@ func (c *Client) RemoveVolume(ctx context.Context, name string, node *string) (*
 		}
 		return answer.RemoveVolume.Volume, nil
 	})
+}
+
+// ForceRemoveVolume is RemoveVolume that also deletes the volume of a stopped app, which then starts with an empty one.
+func (c *Client) ForceRemoveVolume(ctx context.Context, name string, node *string) (*Volume, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Volume, error) {
+		answer, err := operations.ForceRemoveVolume(ctx, api, name, node)
+		if err != nil || answer.RemoveVolume == nil {
+			return nil, err
+		}
+		return answer.RemoveVolume.Volume, nil
+	})
+}
+
+// AcceptVolume makes the directory that is in the place of a volume the volume. CONFLICT: the volume is not REPLACED.
+func (c *Client) AcceptVolume(ctx context.Context, input muster.AcceptVolumeInput) (*Volume, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Volume, error) {
+		answer, err := operations.AcceptVolume(ctx, api, input)
+		if err != nil || answer.AcceptVolume == nil {
+			return nil, err
+		}
+		return answer.AcceptVolume.Volume, nil
+	})
+}
+
+// InstanceWarnings returns a warning for each volume of an app to which an instance outside of apps can write.
+func (c *Client) InstanceWarnings(ctx context.Context, id muster.InstanceID) ([]muster.Warning, error) {
+	answer, err := repeat(ctx, c,
+		func(ctx context.Context, api graphql.Client) (*operations.InstanceWarningsResponse, error) {
+			return operations.InstanceWarnings(ctx, api, string(id))
+		})
+	if err != nil || answer.Instance == nil {
+		return nil, err
+	}
+	return answer.Instance.Warnings, nil
 }

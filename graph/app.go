@@ -64,17 +64,20 @@ func (r *mutationResolver) DeployApp(
 	}
 	return &generated.DeployAppPayload{
 		App: d.App, Release: d.Release, Changes: pointers(d.Changes), Revision: d.Revision,
+		Volumes: pointers(d.Volumes), Warnings: pointers(d.Warnings),
 	}, nil
 }
 
 func (r *mutationResolver) ScaleApp(
 	ctx context.Context, input muster.ScaleAppInput,
 ) (*generated.ScaleAppPayload, error) {
-	a, revision, err := r.registry.ScaleApp(ctx, input)
+	d, err := r.registry.ScaleAppWithWarnings(ctx, input)
 	if err != nil {
 		return nil, err
 	}
-	return &generated.ScaleAppPayload{App: a, Revision: revision}, nil
+	return &generated.ScaleAppPayload{
+		App: d.App, Revision: d.Revision, Volumes: pointers(d.Volumes), Warnings: pointers(d.Warnings),
+	}, nil
 }
 
 func (r *mutationResolver) RollbackApp(
@@ -86,6 +89,7 @@ func (r *mutationResolver) RollbackApp(
 	}
 	return &generated.RollbackAppPayload{
 		App: d.App, Release: d.Release, Changes: pointers(d.Changes), Revision: d.Revision,
+		Volumes: pointers(d.Volumes), Warnings: pointers(d.Warnings),
 	}, nil
 }
 

@@ -35,3 +35,39 @@ func (r *volumeResolver) Node(ctx context.Context, o *muster.Volume) (*muster.No
 func (r *volumeResolver) Instances(ctx context.Context, o *muster.Volume) ([]*muster.Instance, error) {
 	return r.at(ctx).VolumeUsers(o), nil
 }
+
+// AcceptVolume accepts the directory that is in the place of a volume.
+func (r *mutationResolver) AcceptVolume(
+	ctx context.Context, input muster.AcceptVolumeInput,
+) (*generated.AcceptVolumePayload, error) {
+	o, revision, err := r.registry.AcceptVolume(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+	return &generated.AcceptVolumePayload{Volume: o, Revision: revision}, nil
+}
+
+// Owner returns the app that owns a volume.
+func (r *volumeResolver) Owner(ctx context.Context, o *muster.Volume) (string, error) {
+	return r.at(ctx).Seen(ctx).VolumeOwner(o), nil
+}
+
+// Apps returns the apps that use a volume.
+func (r *volumeResolver) Apps(ctx context.Context, o *muster.Volume) ([]string, error) {
+	return r.at(ctx).Seen(ctx).VolumeApps(o), nil
+}
+
+// Size returns the disk usage of a volume.
+func (r *volumeResolver) Size(ctx context.Context, o *muster.Volume) (*int64, error) {
+	return r.at(ctx).VolumeSize(o), nil
+}
+
+// LastBackup returns the newest backup of a volume.
+func (r *volumeResolver) LastBackup(ctx context.Context, o *muster.Volume) (*muster.VolumeBackup, error) {
+	return r.at(ctx).Seen(ctx).LastVolumeBackup(o), nil
+}
+
+// Warnings returns the warnings about the volumes of an instance.
+func (r *instanceResolver) Warnings(ctx context.Context, i *muster.Instance) ([]*muster.Warning, error) {
+	return pointers(r.at(ctx).Seen(ctx).InstanceWarnings(i)), nil
+}

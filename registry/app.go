@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -82,16 +83,25 @@ func matchApp(c *muster.Change, f *muster.AppFilter) (deliver, left bool) {
 
 // ScaleApp sets the number of replicas. Those with the highest numbers are removed first.
 func (r *Registry) ScaleApp(ctx context.Context, in muster.ScaleAppInput) (*muster.App, int64, error) {
-	if err := muster.CheckReplicas(in.Replicas); err != nil {
+	d, err := r.ScaleAppWithWarnings(ctx, in)
+	if err != nil {
 		return nil, 0, err
 	}
-	return r.changeApp(ctx, in.ID, func(a *muster.App) (string, error) {
-		if a.Replicas == in.Replicas {
-			return "", nil
+	return d.App, d.Revision, nil
+}
+
+// ScaleAppWithWarnings is ScaleApp that also returns the volumes of the replicas, and the warnings about them.
+func (r *Registry) ScaleAppWithWarnings(ctx context.Context, in muster.ScaleAppInput) (*Deployment, error) {
+	if err := muster.CheckReplicas(in.Replicas); err != nil {
+		return nil, err
+	}
+	return r.redeploy(ctx, in.ID, "", in, func(v View, w *Writes, a *muster.App) (*muster.Release, error) {
+		if a.Replicas != in.Replicas {
+			reason := fmt.Sprintf("scaling from %d to %d replicas", a.Replicas, in.Replicas)
+			a.Replicas = in.Replicas
+			r.order(w, a, reason)
 		}
-		reason := fmt.Sprintf("scaling from %d to %d replicas", a.Replicas, in.Replicas)
-		a.Replicas = in.Replicas
-		return reason, nil
+		return v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease)), nil
 	})
 }
 

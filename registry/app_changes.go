@@ -107,6 +107,7 @@ func releaseSettings(r *muster.Release) []setting {
 		{"memLimitMb", keyValues(s.MemLimitMB)},
 		{"diskLimitMb", keyValues(s.DiskLimitMB)},
 		{"volumes", joined(s.Volumes, "; ", keyValues)},
+		{"temporaryVolumes", joined(r.TemporaryVolumes, " ", word)},
 		{"capabilities", strings.Join(s.Capabilities, ", ")},
 		{"labels", mapText(s.Labels)},
 		{"nodeId", node},

@@ -15,6 +15,8 @@ type Deployment struct {
 	Release  *muster.Release // to be rolled out; it may run already
 	Changes  []muster.FieldChange
 	Revision int64
+	Volumes  []muster.PlannedVolume
+	Warnings []muster.Warning
 }
 
 // DeployApp creates an app or changes it. If what replicas run has changed, it creates a release and returns while that
@@ -92,6 +94,7 @@ func (r *Registry) deployApp(v View, w *Writes, in *muster.DeployAppInput, actor
 	a := &muster.App{
 		ID: muster.AppIDOf(v.Meta().Sequences[muster.AppSequence] + 1), Name: in.Name, Replicas: 1,
 		Project: cmp.Or(in.Project, muster.DefaultProject), CreatedAt: state.Stamp(r.opts.Now()),
+		DefaultsVersion: muster.CurrentDefaults,
 	}
 	base := &muster.Release{}
 	if before != nil {
@@ -111,7 +114,14 @@ func (r *Registry) deployApp(v View, w *Writes, in *muster.DeployAppInput, actor
 	a.Desired = muster.WantRunning
 	changes := releaseChanges(base, release)
 	out := &Deployment{App: a, Release: release, Changes: append(appChanges(before, a), changes...)}
-	if len(changes) > 0 || a.TargetRelease == 0 {
+	isNew := len(changes) > 0 || a.TargetRelease == 0
+	release.Prepared = !isNew && base.Prepared
+	review := reviewVolumes(v, before, a, release)
+	if review.refusal != nil {
+		return nil, review.refusal
+	}
+	out.Volumes, out.Warnings = review.volumes, review.warningsExcept(in.Acknowledge)
+	if isNew {
 		r.addRelease(v, w, a, release, actor)
 		r.order(w, a, fmt.Sprintf("rolling out release %d", release.Number))
 		return out, nil

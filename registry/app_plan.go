@@ -31,6 +31,7 @@ func (r *Registry) PlanApp(ctx context.Context, in muster.DeployAppInput) (*must
 		if before == nil || d.Release.Number > before.LatestRelease {
 			plan.Release = d.Release.Number
 		}
+		plan.Volumes, plan.Warnings = d.Volumes, d.Warnings
 		r.planReplicas(v, w, d, plan)
 		return nil
 	})

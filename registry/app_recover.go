@@ -26,7 +26,7 @@ func (r *Registry) RecoverApp(ctx context.Context, in muster.RecoverAppInput) (*
 		if err != nil {
 			return nil, err
 		}
-		groups := lostVolumes(v, a)
+		groups := lostVolumes(v, a, !in.Empty)
 		replicas := lostReplicas(v, a, groups)
 		if len(groups)+len(replicas) == 0 {
 			return nil, nothingLost(v, a)
@@ -60,8 +60,10 @@ func nothingLost(v View, a *muster.App) error {
 }
 
 // lostVolumes returns sets with only their lost volumes in backedUp. Replicas that share a volume are in one set.
-func lostVolumes(v View, a *muster.App) (groups []volumeSet) {
-	for _, set := range volumeSets(v, a) {
+// together adds the volumes that were backed up together with a lost one.
+func lostVolumes(v View, a *muster.App, together bool) (groups []volumeSet) {
+	for _, whole := range volumeSets(v, a) {
+		set := whole
 		set.backedUp = slices.DeleteFunc(slices.Clone(set.backedUp), func(name string) bool {
 			if j := restoreOf(v, name); j != nil {
 				n := v.NodeByUID(j.NodeUID)
@@ -69,6 +71,13 @@ func lostVolumes(v View, a *muster.App) (groups []volumeSet) {
 			}
 			return whereLost(v, name) == ""
 		})
+		for _, name := range set.backedUp {
+			for _, other := range backedUpWith(v, whole, name, "") {
+				if together && !slices.Contains(set.backedUp, other.Name) {
+					set.backedUp = append(set.backedUp, other.Name)
+				}
+			}
+		}
 		switch shares := len(volumeNames(set.release.Spec.Volumes)) > 0; {
 		case len(set.backedUp) == 0:
 		case shares && len(groups) > 0:
@@ -116,13 +125,13 @@ func (r *Registry) recoverVolumes(
 		}
 		return jobs, nil
 	}
-	if in.Backup != "" && (len(groups) > 1 || len(groups[0].backedUp) > 1) {
-		return nil, muster.InvalidField("backup", "several volumes are lost, and each has its own backups; to choose "+
-			"these, stop the app and run muster volume restore for each")
+	if in.Backup != "" && len(groups) > 1 {
+		return nil, separateBackups()
 	}
 	placer := r.newPlacer(v, groups[0].app)
 	for _, set := range groups {
-		if err := cmp.Or(checkBackedUp(v, set, in.Backup), r.checkTarget()); err != nil {
+		volumes, err := chooseBackups(v, set, in.Backup)
+		if err := cmp.Or(err, r.checkTarget()); err != nil {
 			return nil, err
 		}
 		n, err := placer.recoveryNode(v, set, in.NodeID)
@@ -131,24 +140,40 @@ func (r *Registry) recoverVolumes(
 		}
 		j := r.newJob(v, muster.RestoreJob, n, len(jobs))
 		j.AppID, j.Replica = set.app.ID, set.number
-		for _, name := range set.backedUp {
-			j.Volumes = append(j.Volumes, muster.JobVolume{Name: name, Backup: in.Backup, As: name})
-		}
+		j.Volumes = volumes
 		jobs = append(jobs, j)
 	}
 	return jobs, r.restore(v, w, jobs...)
 }
 
-func checkBackedUp(v View, set volumeSet, id string) error {
+// chooseBackups returns the volumes of a set for a restore. id is a backup of any of them; empty: the newest.
+func chooseBackups(v View, set volumeSet, id string) (volumes []muster.JobVolume, err error) {
 	for _, name := range set.backedUp {
-		if o := v.VolumeRecord(name); o == nil || len(o.Backups) == 0 {
-			return muster.Errorf(muster.Conflict, "the server knows no backup of the volume %s: wait for its node, "+
-				"search with muster volume list-backups %[1]s --scan, or start without the data with --empty", name)
-		} else if id != "" && !hasBackup(o, id) {
-			return muster.Errorf(muster.NotFound, "there is no backup %s: see muster volume list-backups %s", id, name)
+		if len(backupsOf(v, name)) == 0 {
+			return nil, muster.Errorf(muster.Conflict, "the server knows no backup of the volume %s: wait for its "+
+				"node, search with muster volume list-backups %[1]s --scan, or start without the data with --empty",
+				name)
+		}
+		o := muster.JobVolume{Name: name, Backup: id, As: name}
+		if id == "" {
+			volumes = append(volumes, o)
+		} else if hasBackup(v.VolumeRecord(name), id) {
+			volumes = append(backedUpWith(v, set, name, id), o)
 		}
 	}
-	return nil
+	switch len(volumes) {
+	case len(set.backedUp):
+		return volumes, nil
+	case 0:
+		return nil, muster.Errorf(muster.NotFound, "there is no backup %s: see muster volume list-backups %s",
+			id, set.backedUp[0])
+	}
+	return nil, separateBackups()
+}
+
+func separateBackups() error {
+	return muster.InvalidField("backup", "several volumes are lost that were not backed up together; to choose their "+
+		"backups, stop the app and run muster volume restore for each")
 }
 
 // recoveryNode returns a node for a replica whose lost volumes are restored there.
@@ -157,10 +182,10 @@ func (p *placer) recoveryNode(v View, set volumeSet, id *string) (*muster.Node, 
 	if err != nil {
 		return nil, err
 	}
+	restored := func(m muster.VolumeMount) bool { return slices.Contains(set.backedUp, m.Name) }
+	i.Volumes = slices.DeleteFunc(i.Volumes, restored) // where these were does not matter
 	need := p.need(v, set.release, s, i)
-	for _, name := range set.backedUp {
-		delete(need.Mounts.Homes, name)
-	}
+	need.Mounts.Volumes = slices.Concat(need.Mounts.Volumes, set.backedUp)
 	need.Mounts.Restoring = nil
 	if id != nil {
 		n, err := resticNode(v, id, nil)
@@ -173,7 +198,7 @@ func (p *placer) recoveryNode(v View, set volumeSet, id *string) (*muster.Node, 
 		need.Pinned = n.UID
 	}
 	refuse := need.Refuse
-	need.Refuse = func(n *muster.Node) string { return cmp.Or(refuse(n), lacksRestic(n)) }
+	need.Refuse = func(n *muster.Node) string { return cmp.Or(refuse(n), renaming(v, n, set.backedUp), lacksRestic(n)) }
 	verdict := p.choose(v, need, s)
 	if verdict.Node == nil {
 		advice := "add a node, or make room"

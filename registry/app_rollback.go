@@ -115,7 +115,10 @@ func (r *Registry) redeploy(
 			return nil, err
 		}
 		base := v.Release(a.ID, cmp.Or(before.TargetRelease, before.LatestRelease))
-		return &Deployment{App: a, Release: release, Changes: releaseChanges(base, release)}, nil
+		out := &Deployment{App: a, Release: release, Changes: releaseChanges(base, release)}
+		review := reviewVolumes(v, before, a, release)
+		out.Volumes, out.Warnings = review.volumes, review.warnings
+		return out, review.refusal
 	})
 }
 

@@ -19,8 +19,9 @@ type beat struct {
 	mu      sync.Mutex
 	at      time.Time // with its monotonic part, to measure durations
 	flushed time.Time
-	skew    *time.Duration // how far the node's clock is ahead
-	usage   *usage         // nil: not reported
+	skew    *time.Duration           // how far the node's clock is ahead
+	usage   *usage                   // nil: not reported
+	volumes []muster.VolumeDirectory // of the newest report
 	// conditions of the newest heartbeat; nil when there was none since the server started.
 	conditions []muster.NodeCondition
 	swept      bool // the last sweep found the node UNHEALTHY

@@ -165,6 +165,7 @@ func imageVolume(v View, owner, path string) (string, error) {
 		uses := slices.ContainsFunc(other.Volumes, func(m muster.VolumeMount) bool { return m.Name == name })
 		switch {
 		case !uses || other.Status == muster.Terminated || isAbandoned(v, other) || isSetAside(v, other.NodeUID, name):
+		case isBeforeDeployOf(v, other, owner):
 		case other.Status == muster.Terminating || endsWith(v, other.ID):
 			return "", muster.Errorf(muster.Conflict, "the volume %s still belongs to instance %s, which is being "+
 				"removed: try again when it is TERMINATED, to continue with its data", name, other.ID)
@@ -175,6 +176,12 @@ func imageVolume(v View, owner, path string) (string, error) {
 		}
 	}
 	return name, nil
+}
+
+// isBeforeDeployOf reports whether an instance runs the beforeDeploy of the app whose first replica is owner.
+func isBeforeDeployOf(v View, i *muster.Instance, owner string) bool {
+	a := appOf(v, i)
+	return a != nil && replicaIn(v, i).Replica.Number == 0 && volumeOwner(a, 1) == owner
 }
 
 // pinned returns the digest and the architectures of the image that an instance gets when it is placed. The digest is

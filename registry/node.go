@@ -79,9 +79,12 @@ func (r *Registry) Assignments(ctx context.Context, uid muster.NodeUID, incarnat
 	for i := range v.InstancesOn(uid) {
 		// The services of an UNKNOWN instance continue until an operator adopts or terminates the instance.
 		if i.Status != muster.Terminated && (i.Status != muster.Unknown || len(v.ServicesOf(i.ID)) > 0) {
-			a.Instances = append(a.Instances, assignment(v, i, now))
+			wanted := assignment(v, i, now)
+			wanted.Ended = wanted.Ended || i.Desired == muster.WantRunning && mustNotStart(v, n, i)
+			a.Instances = append(a.Instances, wanted)
 		}
 	}
+	a.Volumes = volumeAssignments(v, n, a.Instances)
 	return a, nil
 }
 

@@ -11,7 +11,7 @@ import (
 func isObserved(c muster.NodeCondition) bool {
 	return c.Code == muster.InstancesNotEnding ||
 		c.Code == muster.CapacityExceeded || c.Code == muster.ServiceFlapping ||
-		c.Code == muster.FailedService || c.Code == muster.AddressUnreachable
+		c.Code == muster.FailedService || c.Code == muster.AddressUnreachable || c.Code == muster.MissingVolume
 }
 
 // observedConditions returns the problems of a node that the server detects without its agent.
@@ -19,6 +19,7 @@ func (r *Registry) observedConditions(v View, n *muster.Node) (out []muster.Node
 	if n.Status == muster.Unhealthy {
 		out = notEnding(out, v, n)
 	}
+	out = append(out, missingVolumeConditions(v, n)...)
 	has, held := r.opts.Scheduler.Total(n), v.Allocation(n.UID).Held
 	if held.MemoryMB > has.MemoryMB {
 		out = append(out, muster.NodeCondition{Code: muster.CapacityExceeded, Message: fmt.Sprintf(

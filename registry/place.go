@@ -44,7 +44,8 @@ func need(v View, i *muster.Instance, services ...*muster.Service) scheduler.Ask
 	features, portTaken := featuresOf(i, services...), v.PortTaken(services)
 	digest, architectures := pinned(v, i)
 	a.Refuse = func(n *muster.Node) string {
-		reason := cmp.Or(lacking(n, features), unfitFor(n, architectures), renaming(v, n, a.Mounts.Volumes))
+		reason := cmp.Or(lacking(n, features), unfitFor(n, architectures),
+			renaming(v, n, a.Mounts.Volumes), lackedVolume(v, n, a.Mounts.Volumes))
 		if reason != "" || portTaken == nil {
 			return reason
 		}

@@ -70,7 +70,7 @@ func (r *Registry) RegisterNode(ctx context.Context, in muster.RegisterNodeInput
 		}
 		out.Node, out.Remove = after, nil
 		if before == nil || !sameNode(before, after) {
-			w.Node(after, reason)
+			writeNodeVolumes(v, w, after, reason)
 		} else {
 			out.Node = before
 		}
@@ -83,6 +83,7 @@ func (r *Registry) RegisterNode(ctx context.Context, in muster.RegisterNodeInput
 	}
 	out.Revision = revision
 	r.beats.reported(out.Node.UID)
+	r.beats.setVolumeSizes(out.Node.UID, in.VolumeDirectories)
 	return out, nil
 }
 
@@ -185,9 +186,9 @@ func (r *Registry) registered(v View, before *muster.Node, in *muster.RegisterNo
 		n.LabelEdits = muster.Edits{}
 	}
 	n.Labels = n.AgentLabels.Edited(n.LabelEdits)
-	n, _ = reportedVolumes(n, in.Volumes)
 	n.HostPaths, n.DiskLimits = sorted(in.HostPaths), in.DiskLimits
 	n.Features = slices.Compact(slices.Sorted(slices.Values(in.Features)))
+	n, _ = applyReportedVolumes(v, n, in.Volumes, in.VolumeDirectories)
 	n.Images, n.Version, n.BootID, n.Incarnation = sorted(in.Images), in.Version, in.BootID, in.Incarnation
 	n.Status, n.StatusReason, n.Forgotten = muster.Healthy, "", false
 	return n, reason, nil
@@ -213,6 +214,7 @@ func sameNode(a, b *muster.Node) bool {
 		a.Port == b.Port && a.Secure == b.Secure && a.Role == b.Role &&
 		a.CPUCount == b.CPUCount && a.MemoryMB == b.MemoryMB && maps.Equal(a.AgentLabels, b.AgentLabels) &&
 		slices.Equal(a.Images, b.Images) && slices.Equal(a.Volumes, b.Volumes) &&
+		slices.Equal(a.VolumeIdentities, b.VolumeIdentities) &&
 		slices.Equal(a.HostPaths, b.HostPaths) && a.DiskLimits == b.DiskLimits &&
 		a.Version == b.Version && a.BootID == b.BootID && slices.Equal(a.Features, b.Features) &&
 		a.Incarnation == b.Incarnation && a.Status == b.Status && a.BirthHash == b.BirthHash

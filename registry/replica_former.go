@@ -45,12 +45,8 @@ func (r *Registry) formerReplica(v View, release *muster.Release, i *muster.Inst
 // forgotten joins again as a new node, on which the old replica is an UNKNOWN instance.
 func (r *Registry) followNode(v View, w *Writes, j *muster.VolumeJob, old *muster.Node) {
 	name := j.Volumes[0].Name
-	record := v.VolumeRecord(name)
-	for _, n := range holders(v, name) {
-		if record == nil || n.UID == record.Home || n.ID != old.ID && !n.RegisteredAt.After(old.StatusSince) {
-			continue
-		}
-		if record.Home == "" && n.ID != old.ID { // it may be the new, empty volume
+	for n := range storing(v) {
+		if !hasFormerCopy(v, n, j.Volumes[0], old) {
 			continue
 		}
 		j = j.Clone()
@@ -62,12 +58,69 @@ func (r *Registry) followNode(v View, w *Writes, j *muster.VolumeJob, old *muste
 				o.Kept[k].Node = n.ID
 			}
 		})
-		for i := range volumeUsers(v, n.UID, name) {
-			if a := v.AppAt(record.App); a != nil && i.Status == muster.Unknown && isReplicaName(a, i.Name) {
-				r.terminate(v, w, i, "its app was recovered elsewhere")
+		r.terminateFormerReplicas(v, w, n, name)
+		return
+	}
+}
+
+// hasFormerCopy reports whether a node has the copy of a volume that a job was to set aside on the node old.
+func hasFormerCopy(v View, n *muster.Node, o muster.JobVolume, old *muster.Node) bool {
+	record := v.VolumeRecord(o.Name)
+	switch {
+	case record == nil || n.UID == record.Home || !n.HasVolume(o.Name) || isSetAside(v, n.UID, o.Name):
+		return false
+	case o.VolumeID != "" && hasVolumeIDs(n):
+		return n.VolumeIdentity(o.Name).Found == o.VolumeID
+	case hasLiveReplica(v, n, o.Name) || n.VolumeIdentity(o.Name).Empty:
+		return false
+	}
+	// Without an id, only the circumstances tell. While the volume has no home, another node may have the new one.
+	return n.ID == old.ID || record.Home != "" && n.RegisteredAt.After(old.StatusSince)
+}
+
+// hasLiveReplica reports whether a replica that is not being removed mounts a volume on a node.
+func hasLiveReplica(v View, n *muster.Node, name string) bool {
+	for i := range volumeUsers(v, n.UID, name) {
+		if !isEnding(replicaIn(v, i), i) {
+			return true
+		}
+	}
+	return false
+}
+
+// setAsideReturned sets a superseded copy of a volume aside that has appeared again, such as on a disk that was missing
+// when its app was recovered.
+func (r *Registry) setAsideReturned(v View, w *Writes, name string) error {
+	for n := range v.LiveNodes() {
+		id := n.VolumeIdentity(name).Found
+		if id == "" || !isSupersededID(v, n, name, id) || !n.HasVolume(name) || jobUsing(v, n.UID, name) != nil {
+			continue
+		}
+		for j := range v.OpenVolumeJobs() {
+			old := v.NodeByUID(j.NodeUID)
+			left := old != nil && (old.Status == muster.Removed || old.Forgotten)
+			if left && j.Kind == muster.SetAsideJob && j.Volumes[0].VolumeID == id {
+				return nil // followNode moves that job
 			}
 		}
-		return
+		keptAs := r.keptName(name, muster.VolumeJobIDOf(v.Meta().Sequences[muster.VolumeJobSequence]+1))
+		changeRecord(v, w, name, "a former copy has returned", func(o *muster.VolumeRecord) {
+			o.Kept = append(slices.Clone(o.Kept), muster.KeptVolume{Name: keptAs, Node: n.ID})
+		})
+		r.setAside(w, n.UID, muster.JobVolume{As: name, KeptAs: keptAs, VolumeID: id})
+		r.terminateFormerReplicas(v, w, n, name)
+		return nil
+	}
+	return nil
+}
+
+// terminateFormerReplicas terminates the UNKNOWN instances on a node that were replicas with a volume.
+func (r *Registry) terminateFormerReplicas(v View, w *Writes, n *muster.Node, name string) {
+	a := v.AppAt(v.VolumeRecord(name).App)
+	for i := range volumeUsers(v, n.UID, name) {
+		if a != nil && i.Status == muster.Unknown && isReplicaName(a, i.Name) {
+			r.terminate(v, w, i, "its app was recovered elsewhere")
+		}
 	}
 }
 

@@ -224,11 +224,15 @@ func (r *Registry) newReplica(
 		return s, i, nil
 	}
 	i.ImageArchitectures, i.Labels = release.OCI.Architectures, release.OCI.Config.WithLabels(i.Labels)
-	if number == 0 {
-		return s, i, nil
+	if a := v.App(release.AppID); number > 0 || migratesOwnVolumes(a) {
+		i.Volumes = append(i.Volumes, ownVolumes(a, release, max(number, 1))...)
 	}
-	i.Volumes = append(i.Volumes, ownVolumes(v.App(release.AppID), release, number)...)
 	return s, i, muster.CheckVolumeMounts("volumes", i.Volumes)
+}
+
+// migratesOwnVolumes reports whether the beforeDeploy of an app mounts the separate volumes of its only replica.
+func migratesOwnVolumes(a *muster.App) bool {
+	return a.DefaultsVersion >= muster.VolumeDefaults && a.Replicas <= 1
 }
 
 // ownVolumes returns the mounts of a replica's separate volumes.

@@ -31,7 +31,7 @@ func (r *Registry) ReportInstances(ctx context.Context, in muster.ReportInstance
 			remove = []string{}
 			return nil // a newer report has been applied
 		}
-		n = reportedNode(w, n, &in)
+		n = reportedNode(v, w, n, &in)
 		w.Reported(state.ReportMark{UID: n.UID, Incarnation: in.Incarnation, Sequence: in.Sequence})
 		remove = r.applyReport(v, w, n, &in, false)
 		r.applyTaskResults(w, n, in.VolumeTasks)
@@ -42,11 +42,12 @@ func (r *Registry) ReportInstances(ctx context.Context, in muster.ReportInstance
 	}
 	r.heard(in.UID)
 	r.beats.reported(in.UID)
+	r.beats.setVolumeSizes(in.UID, in.VolumeDirectories)
 	return remove, revision, nil
 }
 
 // reportedNode updates the images, features and volumes of a node from a report and returns the updated node.
-func reportedNode(w *Writes, n *muster.Node, in *muster.ReportInstancesInput) *muster.Node {
+func reportedNode(v View, w *Writes, n *muster.Node, in *muster.ReportInstancesInput) *muster.Node {
 	reason := ""
 	if images := sorted(in.Images); in.Images != nil && !slices.Equal(images, n.Images) {
 		n = n.Clone()
@@ -57,12 +58,12 @@ func reportedNode(w *Writes, n *muster.Node, in *muster.ReportInstancesInput) *m
 		n.Features, reason = features, "its features changed"
 	}
 	if in.Volumes != nil {
-		if after, news := reportedVolumes(n, in.Volumes); news {
+		if after, news := applyReportedVolumes(v, n, in.Volumes, in.VolumeDirectories); news {
 			n, reason = after, "its volumes changed"
 		}
 	}
 	if reason != "" {
-		w.Node(n, reason)
+		writeNodeVolumes(v, w, n, reason)
 	}
 	return n
 }

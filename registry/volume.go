@@ -14,16 +14,26 @@ import (
 
 // VolumesOn returns the volumes of a node in order of their name.
 func (r *Registry) VolumesOn(n *muster.Node) []*muster.Volume {
-	return slices.Collect(volumesOf(n))
+	return slices.Collect(volumesOf(r.View(), n))
 }
 
-func volumesOf(n *muster.Node) iter.Seq[*muster.Volume] {
+func volumesOf(v View, n *muster.Node) iter.Seq[*muster.Volume] {
 	return func(yield func(*muster.Volume) bool) {
-		for _, name := range n.Volumes {
-			if !yield(&muster.Volume{Name: name, NodeUID: n.UID, Removing: slices.Contains(n.RemovingVolumes, name)}) {
+		for _, name := range knownVolumes(n) {
+			if !yield(volumeOn(v, n, name)) {
 				return
 			}
 		}
+	}
+}
+
+func volumeOn(v View, n *muster.Node, name string) *muster.Volume {
+	return &muster.Volume{
+		Name:     name,
+		NodeUID:  n.UID,
+		Removing: slices.Contains(n.RemovingVolumes, name),
+		ID:       n.VolumeIdentity(name).ID,
+		Status:   volumeStatus(v, n, name),
 	}
 }
 
@@ -46,7 +56,7 @@ func (s Seen) Volumes(nodeID *string, page muster.PageInput) (*muster.VolumeConn
 	var all []*muster.Volume
 	for n := range storing(v) {
 		if uid == "" || uid == n.UID {
-			all = slices.AppendSeq(all, volumesOf(n))
+			all = slices.AppendSeq(all, volumesOf(v, n))
 		}
 	}
 	slices.SortFunc(all, func(a, b *muster.Volume) int { return strings.Compare(volumeKey(a), volumeKey(b)) })
@@ -83,7 +93,8 @@ func mounts(i *muster.Instance, name string) bool {
 }
 
 // RemoveVolume orders a node to delete a volume. The volume is Removing until the node confirms, and new instances
-// cannot use it. CONFLICT: an instance uses it, or several nodes have a volume of that name and NodeID is empty.
+// cannot use it. A missing volume is only forgotten. CONFLICT: an instance or an app uses it, or several nodes have a
+// volume of that name and NodeID is empty.
 func (r *Registry) RemoveVolume(ctx context.Context, in muster.RemoveVolumeInput) (*muster.Volume, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
@@ -91,25 +102,25 @@ func (r *Registry) RemoveVolume(ctx context.Context, in muster.RemoveVolumeInput
 	var out *muster.Volume
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
-		n, err := nodeOfVolume(v, &in)
+		n, err := nodeOfVolume(v, in.Name, in.NodeID)
 		if err != nil {
 			return err
 		}
-		out = &muster.Volume{Name: in.Name, NodeUID: n.UID, Removing: true}
-		if !n.HasVolume(in.Name) {
+		if out = volumeOn(v, n, in.Name); out.Removing {
 			return nil
 		}
-		if users := slices.Collect(volumeUsers(v, n.UID, in.Name)); len(users) > 0 {
-			return muster.Errorf(muster.Conflict,
-				"volume %s is used by %s: terminate these instances first; stopping them is not enough",
-				in.Name, listed(users))
+		out.Removing = true
+		if err := checkRemovable(v, n, &in); err != nil {
+			return err
 		}
-		if j := jobUsing(v, n.UID, in.Name); j != nil {
-			return muster.Errorf(muster.Conflict, "volume %s is used by %s: see muster volume jobs", in.Name, j.ID)
+		reason := "removal of its volume " + in.Name + " was requested"
+		if directoryStatus(v, n, in.Name) == muster.VolumePresent {
+			after := n.Clone()
+			after.RemovingVolumes = sorted(append(after.RemovingVolumes, in.Name))
+			w.AssignNode(after, reason)
+		} else { // whatever is in its place stays
+			setIdentity(w, n.UID, foundIdentity(n, in.Name), reason)
 		}
-		after := n.Clone()
-		after.RemovingVolumes = sorted(append(after.RemovingVolumes, in.Name))
-		w.AssignNode(after, "removal of its volume "+in.Name+" was requested")
 		forgetVolume(v, w, n, in.Name)
 		return nil
 	})
@@ -117,6 +128,34 @@ func (r *Registry) RemoveVolume(ctx context.Context, in muster.RemoveVolumeInput
 		return nil, 0, err
 	}
 	return out, revision, nil
+}
+
+// checkRemovable refuses a volume that is in use, and a directory with files that is not the volume.
+func checkRemovable(v View, n *muster.Node, in *muster.RemoveVolumeInput) error {
+	if users := slices.Collect(volumeUsers(v, n.UID, in.Name)); len(users) > 0 {
+		return muster.Errorf(muster.Conflict,
+			"volume %s is used by %s: terminate these instances first; stopping them is not enough",
+			in.Name, listed(users))
+	}
+	if j := jobUsing(v, n.UID, in.Name); j != nil {
+		return muster.Errorf(muster.Conflict, "volume %s is used by %s: see muster volume jobs", in.Name, j.ID)
+	}
+	if directoryStatus(v, n, in.Name) == muster.VolumeReplaced && !n.VolumeIdentity(in.Name).Empty {
+		return muster.Errorf(muster.Conflict, "another directory is in the place of volume %s on node %s: to delete "+
+			"that one, run muster volume accept %[1]s first", in.Name, n.ID)
+	}
+	seesApps := v.Scope.All()
+	v.Scope = state.Scope{}
+	apps, record := appPaths(appMountsOf(v, in.Name, "")), v.VolumeRecord(in.Name)
+	isSecondCopy := record != nil && record.Home != n.UID && holds(v, v.NodeByUID(record.Home), in.Name)
+	switch {
+	case len(apps) == 0 || isSecondCopy || in.Force && seesApps:
+		return nil
+	case !seesApps:
+		return muster.Errorf(muster.Conflict, "volume %s is used by an app: use a key for the whole cluster", in.Name)
+	}
+	return muster.Errorf(muster.Conflict, "volume %s is used by the app %s, even while that is stopped: remove the "+
+		"app first, or use --force to let it start with an empty volume", in.Name, strings.Join(apps, ", "))
 }
 
 // listed returns the ids of up to five instances and the number of others.
@@ -133,25 +172,25 @@ func listed(instances []*muster.Instance) string {
 }
 
 // nodeOfVolume returns the node that has the volume. CONFLICT: several nodes do.
-func nodeOfVolume(v View, in *muster.RemoveVolumeInput) (*muster.Node, error) {
-	uid, err := uidOf(v, in.NodeID)
+func nodeOfVolume(v View, name string, nodeID *string) (*muster.Node, error) {
+	uid, err := uidOf(v, nodeID)
 	if err != nil {
 		return nil, err
 	}
 	var found []*muster.Node
 	for n := range storing(v) {
-		if slices.Contains(n.Volumes, in.Name) && (uid == "" || uid == n.UID) {
+		if slices.Contains(knownVolumes(n), name) && (uid == "" || uid == n.UID) {
 			found = append(found, n)
 		}
 	}
 	switch len(found) {
 	case 0:
-		return nil, noVolume(in.Name)
+		return nil, noVolume(name)
 	case 1:
 		return found[0], nil
 	}
 	return nil, muster.Errorf(muster.Conflict,
-		"nodes %s and %s both have a volume %s: choose one with nodeId", found[0].ID, found[1].ID, in.Name)
+		"nodes %s and %s both have a volume %s: choose one with nodeId", found[0].ID, found[1].ID, name)
 }
 
 // unseenHome replaces the id of a volume's node that is outside of the caller's scope.
@@ -168,8 +207,9 @@ func homes(v View, i *muster.Instance) map[string][]*muster.Node {
 		}
 		for n := range storing(v) {
 			others := func(user *muster.Instance) bool { return user.ID != i.ID && !isAbandoned(v, user) }
-			has := n.HasVolume(m.Name) || count(state.Where(volumeUsers(v, n.UID, m.Name), others)) > 0
-			if has && !isSetAside(v, n.UID, m.Name) {
+			has := holds(v, n, m.Name) || directoryStatus(v, n, m.Name) != muster.VolumePresent ||
+				count(state.Where(volumeUsers(v, n.UID, m.Name), others)) > 0
+			if has && !isSuperseded(v, n, m.Name) {
 				if !seen.SeesNode(n) {
 					n = &muster.Node{UID: n.UID, ID: unseenHome, Status: n.Status}
 				}

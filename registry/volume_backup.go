@@ -47,7 +47,7 @@ func (r *Registry) backUp(v View, w *Writes, set volumeSet) (*muster.VolumeJob, 
 		case j == nil:
 			j = r.newJob(v, muster.BackupJob, nodes[0], 0)
 		}
-		j.Volumes = append(j.Volumes, muster.JobVolume{Name: name})
+		j.Volumes = append(j.Volumes, muster.JobVolume{Name: name, VolumeID: nodes[0].VolumeIdentity(name).ID})
 	}
 	if j == nil {
 		return nil, noVolume(set.backedUp[0])
@@ -100,13 +100,19 @@ func noteResult(v View, w *Writes, j *muster.VolumeJob, result *muster.VolumeTas
 		}
 		found := result.Volumes[at]
 		changeRecord(v, w, o.Name, "its backups were listed", func(record *muster.VolumeRecord) {
-			sizes := map[string]int64{}
+			known := map[string]muster.VolumeBackup{}
+			if j.Kind == muster.BackupJob {
+				known[found.Backup] = muster.VolumeBackup{VolumeID: o.VolumeID}
+			}
 			for _, b := range record.Backups {
-				sizes[b.ID] = b.Size
+				known[b.ID] = b
 			}
 			record.Backups = nil
 			for _, b := range found.Backups {
-				b.At, b.Size = state.Stamp(b.At), max(b.Size, sizes[b.ID])
+				b.At, b.Size = state.Stamp(b.At), max(b.Size, known[b.ID].Size)
+				if !muster.IsVolumeID(b.VolumeID) {
+					b.VolumeID = known[b.ID].VolumeID
+				}
 				if record.Backups = append(record.Backups, b); b.ID == found.Backup {
 					o.Backup, o.DataAt = b.ID, &b.At
 				}
@@ -125,8 +131,12 @@ func hasBackup(o *muster.VolumeRecord, id string) bool {
 // noteBackup records how a backup has ended.
 func noteBackup(v View, w *Writes, j *muster.VolumeJob) {
 	for _, o := range j.Volumes {
-		changeRecord(v, w, o.Name, "a backup has "+string(j.Status),
-			func(o *muster.VolumeRecord) { o.Failure = j.StatusReason })
+		changeRecord(v, w, o.Name, "a backup has "+string(j.Status), func(o *muster.VolumeRecord) {
+			o.Failure = j.StatusReason
+			if j.Paused > 0 || j.Status == muster.JobSucceeded {
+				o.Paused = j.Paused
+			}
+		})
 	}
 }
 

@@ -18,6 +18,7 @@ type disks struct {
 	content map[string]string                // by id of the backup
 	failure string                           // of all tasks that need the repositories
 	stalled muster.VolumeTaskKind            // tasks of this kind do not end
+	paused  time.Duration                    // by each backup
 }
 
 // work applies the assignments of a node, and completes its report.
@@ -64,6 +65,7 @@ func (d *disks) do(t *muster.VolumeTask, here map[string]string) muster.VolumeTa
 			rename(o.Temporary, o.As)
 			continue
 		case muster.BackupTask:
+			result.PausedMs = int(d.paused.Milliseconds())
 			b := muster.VolumeBackup{ID: fmt.Sprintf("%08x", len(d.content)), At: t.Now}
 			d.backups[o.Name], d.content[b.ID] = append([]muster.VolumeBackup{b}, d.backups[o.Name]...), here[o.Name]
 		case muster.FetchTask:

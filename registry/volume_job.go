@@ -219,6 +219,8 @@ func (r *Registry) applyTaskResults(w *Writes, n *muster.Node, results []muster.
 				r.startChecks(v, w, j)
 			case j.Kind == muster.RestoreJob && j.Task == muster.FetchTask:
 				r.install(v, w, j)
+			case j.Kind == muster.RestoreJob:
+				r.endJob(v, w, j, adoptRestored(v, w, j))
 			default:
 				r.endJob(v, w, j, "")
 			}

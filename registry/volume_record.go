@@ -66,7 +66,7 @@ func changeRecord(v View, w *Writes, name, reason string, change func(*muster.Vo
 	change(next)
 	switch {
 	case reflect.DeepEqual(before, next):
-	case next.Home != "" || next.App != "" || next.Every > 0 || len(next.Backups)+len(next.Kept) > 0:
+	case next.Home != "" || next.App != "" || next.Every > 0 || len(next.Backups)+len(next.Kept)+len(next.Superseded) > 0:
 		w.VolumeRecord(next, reason)
 	case before != blank:
 		w.ForgetVolumeRecord(before, reason)
@@ -79,6 +79,7 @@ func forgetVolume(v View, w *Writes, n *muster.Node, name string) {
 		changeRecord(v, w, o.Name, "the volume "+name+" was removed", func(o *muster.VolumeRecord) {
 			if o.Name == name && (o.Home == "" || o.Home == n.UID) {
 				o.Home, o.Every, o.Failure, o.App = "", 0, "", ""
+				o.VolumeID, o.Owner = "", ""
 			}
 			if k := slices.Index(o.Kept, muster.KeptVolume{Name: name, Node: n.ID}); k >= 0 {
 				o.Kept = slices.Delete(slices.Clone(o.Kept), k, k+1)
@@ -159,7 +160,8 @@ func holders(v View, name string) []*muster.Node {
 }
 
 func holds(v View, n *muster.Node, name string) bool {
-	return n != nil && n.HasVolume(name) && !isSetAside(v, n.UID, name)
+	return n != nil && n.HasVolume(name) && directoryStatus(v, n, name) == muster.VolumePresent &&
+		!isSuperseded(v, n, name) && !isSpareDirectory(v, n, name)
 }
 
 // awaitedVolume returns why a new replica cannot have one of its volumes on any node, or "".
@@ -178,12 +180,15 @@ func awaitedVolume(v View, a *muster.App, i *muster.Instance) string {
 
 // whereLost says what has happened to a volume that exists or has existed, and is on no HEALTHY node; otherwise "".
 func whereLost(v View, name string) string {
-	nodes := holders(v, name)
+	nodes := trueHolders(v, name)
 	if slices.ContainsFunc(nodes, func(n *muster.Node) bool { return n.Status == muster.Healthy }) {
 		return ""
 	}
 	if len(nodes) > 0 {
 		return fmt.Sprintf("is on node %s, which is %s", nodes[0].ID, nodes[0].Status)
+	}
+	if where := whereMissing(v, name); where != "" {
+		return where
 	}
 	o := v.VolumeRecord(name)
 	if o == nil || o.Home == "" {

@@ -12,21 +12,59 @@ import (
 )
 
 // RestoreVolume restores a backup as a volume. Volumes that have its name are renamed and kept, on every node. No
-// instance can be launched with the volume meanwhile. CONFLICT: an instance uses it.
+// instance can be launched with the volume meanwhile. Without As and Alone, the volumes that were backed up together
+// with it are restored too. CONFLICT: an instance uses one of them.
 func (r *Registry) RestoreVolume(ctx context.Context, in muster.RestoreVolumeInput) (*muster.VolumeJob, int64, error) {
 	return r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (*muster.VolumeJob, error) {
 		name := cmp.Or(in.As, in.Name)
 		if err := cmp.Or(r.checkTarget(), checkUnused(v, name)); err != nil {
 			return nil, err
 		}
-		n, err := resticNode(v, in.NodeID, func(n *muster.Node) bool { return holds(v, n, name) })
+		n, err := resticNode(v, in.NodeID, func(n *muster.Node) bool {
+			return holds(v, n, name) || directoryStatus(v, n, name) != muster.VolumePresent
+		})
 		if err != nil {
 			return nil, err
 		}
 		j := r.newJob(v, muster.RestoreJob, n, 0)
 		j.Volumes = []muster.JobVolume{{Name: in.Name, Backup: in.Backup, As: name}}
+		if name == in.Name && !in.Alone {
+			j.Volumes = append(j.Volumes, backedUpWith(v, setOf(v, name), name, in.Backup)...)
+		}
+		for _, o := range j.Volumes[1:] {
+			if err := checkUnused(v, o.Name); err != nil {
+				return nil, err
+			}
+		}
 		return j, r.restore(v, w, j)
 	})
+}
+
+// backedUpWith returns the other volumes of a set that have a backup of the same moment as a backup of one volume. With
+// an empty id, any backup counts, and the node chooses the newest moment that is complete.
+func backedUpWith(v View, set volumeSet, name, id string) (others []muster.JobVolume) {
+	for _, other := range set.backedUp {
+		for _, b := range backupsOf(v, other) {
+			matches := func(own muster.VolumeBackup) bool { return own.At.Equal(b.At) && (id == "" || own.ID == id) }
+			if other == name || !slices.ContainsFunc(backupsOf(v, name), matches) {
+				continue
+			}
+			o := muster.JobVolume{Name: other, As: other}
+			if id != "" {
+				o.Backup = b.ID
+			}
+			others = append(others, o)
+			break
+		}
+	}
+	return others
+}
+
+func backupsOf(v View, name string) []muster.VolumeBackup {
+	if o := v.VolumeRecord(name); o != nil {
+		return o.Backups
+	}
+	return nil
 }
 
 // checkUnused refuses a volume that instances use, unless they are being removed from silent nodes.
@@ -96,7 +134,8 @@ func (r *Registry) supersede(v View, w *Writes, id, by string) error {
 	if j := v.VolumeJob(id); !j.Ended() {
 		r.endJob(v, w, j.Clone(), "its node is lost, and "+by+" supersedes it")
 		for _, o := range j.Volumes {
-			r.setAside(w, j.NodeUID, o.As, r.keptName(o.As, by))
+			// Without an id, because either the former or the restored volume may have the name.
+			r.setAside(w, j.NodeUID, muster.JobVolume{As: o.As, KeptAs: r.keptName(o.As, by)})
 		}
 	}
 	return nil
@@ -104,6 +143,8 @@ func (r *Registry) supersede(v View, w *Writes, id, by string) error {
 
 // temporaryPrefix begins the names of the volumes into which jobs download. tendVolumes removes them afterwards.
 func temporaryPrefix(v View) string { return "muster-" + state.ShortID(v.Meta().ClusterUID) + "-job-" }
+
+func isTemporary(v View, name string) bool { return strings.HasPrefix(name, temporaryPrefix(v)) }
 
 func temporaryName(v View, j *muster.VolumeJob, k int) string {
 	return fmt.Sprintf("%s%d-%d", temporaryPrefix(v), state.SequenceNumber(j.ID), k+1)
@@ -125,30 +166,70 @@ func (r *Registry) install(v View, w *Writes, j *muster.VolumeJob) {
 	}
 }
 
+// adoptRestored gives a node the identities of the volumes that a restore has put in place. It returns why the restore
+// has failed, or "".
+func adoptRestored(v View, w *Writes, j *muster.VolumeJob) (failure string) {
+	n := v.NodeByUID(j.NodeUID)
+	for _, o := range j.Volumes {
+		identity := foundIdentity(n, o.As)
+		if record := v.VolumeRecord(o.As); record != nil && isOtherVolume(v, n, o.As) {
+			identity.ID, identity.Used = record.VolumeID, true
+			failure = "the restored volume " + o.As + " has disappeared from its node: check its disk, and restore again"
+		}
+		setIdentity(w, n.UID, identity, "its volume "+o.As+" was restored")
+	}
+	return failure
+}
+
+// maxSuperseded limits the ids of former copies in the record of a volume.
+const maxSuperseded = 32
+
 // replaceCopies makes a node the home of a volume; empty: it has none. The copies on other nodes are set aside.
 func (r *Registry) replaceCopies(v View, w *Writes, o muster.JobVolume, home muster.NodeUID) {
 	var kept []muster.KeptVolume
+	var former []string
+	id := ""
 	for n := range v.Nodes() { // also removed ones, which can return after they are forgotten
-		if holds(v, n, o.As) {
-			if kept = append(kept, muster.KeptVolume{Name: o.KeptAs, Node: n.ID}); n.UID != home {
-				r.setAside(w, n.UID, o.As, o.KeptAs)
-			}
+		found := foundIdentity(n, o.As)
+		former = append(former, n.VolumeIdentity(o.As).ID, found.ID)
+		// An empty directory without an id may be a mount point, and has nothing to keep.
+		renames := n.HasVolume(o.As) && !isSetAside(v, n.UID, o.As) && (!found.Empty || n.UID == home)
+		if renames {
+			kept = append(kept, muster.KeptVolume{Name: o.KeptAs, Node: n.ID})
+		}
+		if n.UID == home {
+			id = n.VolumeIdentity(o.Temporary).Found
+			continue
+		}
+		setIdentity(w, n.UID, found, "its volume "+o.As+" was given up")
+		if renames {
+			r.setAside(w, n.UID, muster.JobVolume{As: o.As, KeptAs: o.KeptAs, VolumeID: found.ID})
 		}
 	}
 	w.Then(func(v View, w *Writes) error {
 		changeRecord(v, w, o.As, "the volume was replaced", func(record *muster.VolumeRecord) {
-			record.Home, record.Kept, record.Failure = home, slices.Concat(record.Kept, kept), ""
+			all := slices.Clone(record.Superseded)
+			for _, old := range append(former, record.VolumeID) {
+				if old != "" && !slices.Contains(all, old) {
+					all = append(all, old)
+				}
+			}
+			record.Superseded = all[max(len(all)-maxSuperseded, 0):]
+			record.Home, record.VolumeID = home, id
+			record.Kept = slices.Concat(record.Kept, kept)
+			record.Failure = ""
 		})
 		return nil
 	})
 }
 
 // setAside orders a node to rename a volume, however long it stays away.
-func (r *Registry) setAside(w *Writes, uid muster.NodeUID, name, keptAs string) {
+func (r *Registry) setAside(w *Writes, uid muster.NodeUID, o muster.JobVolume) {
+	o.Name = o.As
 	w.Then(func(v View, w *Writes) error {
-		if n := v.NodeByUID(uid); n != nil && !isSetAside(v, uid, name) {
+		if n := v.NodeByUID(uid); n != nil && !isSetAside(v, uid, o.As) {
 			j := r.newJob(v, muster.SetAsideJob, n, 0)
-			j.Volumes = []muster.JobVolume{{Name: name, As: name, KeptAs: keptAs}}
+			j.Volumes = []muster.JobVolume{o}
 			r.startJob(v, w, j)
 		}
 		return nil
@@ -168,7 +249,7 @@ func isSetAside(v View, uid muster.NodeUID, name string) bool {
 // renaming returns the reason against a node that has yet to rename one of these volumes, or "".
 func renaming(v View, n *muster.Node, volumes []string) string {
 	for _, name := range volumes {
-		if isSetAside(v, n.UID, name) {
+		if isSuperseded(v, n, name) {
 			return fmt.Sprintf("it has yet to rename its old volume %q", name)
 		}
 	}

@@ -34,6 +34,9 @@ func (r *Registry) tendVolumes(ctx context.Context) error {
 			}
 		}
 		for o := range v.VolumeRecords() {
+			if len(o.Superseded) > 0 {
+				r.chore(ctx, func(v View, w *Writes) error { return r.setAsideReturned(v, w, o.Name) })
+			}
 			if !ofApps[o.Name] && (o.App != "" || o.Every > 0) {
 				r.tendSet(ctx, volumeSet{mounted: []string{o.Name}, backedUp: []string{o.Name}})
 			}
@@ -75,6 +78,8 @@ func (r *Registry) tendJob(ctx context.Context, seen *muster.VolumeJob) {
 			r.endJob(v, w, j.Clone(), "its node is gone")
 		case j.Kind == muster.SetAsideJob && (n.Status == muster.Removed || n.Forgotten):
 			r.followNode(v, w, j, n)
+		case j.Kind == muster.SetAsideJob && j.Volumes[0].VolumeID == "" && hasLiveReplica(v, n, j.Volumes[0].Name):
+			r.endJob(v, w, j.Clone(), "the volume on "+string(n.ID)+" is a newer one, which an app uses")
 		case j.Task == muster.RenameTask: // the node may have done it, so it waits for the node
 		case n.Status != muster.Healthy:
 			r.endJob(v, w, j.Clone(), "its node "+string(n.ID)+" is "+string(n.Status))
@@ -135,12 +140,11 @@ func noteOwner(v View, w *Writes, set volumeSet, name string) {
 			}
 			return
 		}
-		if !holds(v, v.NodeByUID(o.Home), name) && restoreOf(v, name) == nil {
-			if nodes := holders(v, name); len(nodes) > 0 {
-				o.Home = nodes[0].UID
-			}
-		}
+		updateHome(v, o)
 		every, path := set.policy(v).Every, pathOf(set.app)
+		if o.Home != "" && o.Owner != path {
+			o.Owner = ownerOf(v, name)
+		}
 		if o.Home == "" || o.App != path && o.App != "" && (o.Every > 0 || every == 0) && usedBy(v, o) {
 			return
 		}

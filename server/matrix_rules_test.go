@@ -181,6 +181,7 @@ func mutations() map[string]rule {
 		"logoutRegistry":        none(admin+operator, plain(`logoutRegistry(input: {host: "none.example"}) { revision }`)),
 		"removeImage":           none(admin+operator, plain(`removeImage(input: {name: "none"}) { revision }`)),
 		"removeVolume":          operating(plain(`removeVolume(input: {name: "on-a1"}) { revision }`), plain(`removeVolume(input: {name: "on-b1"}) { revision }`)),
+		"acceptVolume":          none(admin+operator, plain(`acceptVolume(input: {name: "none"}) { revision }`)),
 		"backUpVolume":          none(admin+operator, plain(`backUpVolume(input: {name: "none"}) { revision }`)),
 		"restoreVolume":         only(admin+operator, plain(`restoreVolume(input: {name: "none"}) { revision }`)),
 		"verifyVolumeBackup":    only(admin+operator, plain(`verifyVolumeBackup(input: {name: "none"}) { revision }`)),

@@ -19,7 +19,7 @@ type Volumes interface {
 	HostPaths() []string
 }
 
-// VolumeFiles is the optional ability that backups of volumes need, in addition to Volumes.
+// VolumeFiles is the optional ability that the ids and the backups of volumes need, in addition to Volumes.
 type VolumeFiles interface {
 	// VolumesDir returns the directory that has a directory for each volume. It creates it if necessary.
 	VolumesDir() (string, error)
@@ -28,4 +28,11 @@ type VolumeFiles interface {
 	// Pause stops all processes of a running machine until resume is called, and at most for limit, also if the agent
 	// ends. resume returns an error if they have continued earlier.
 	Pause(ctx context.Context, machine string, limit time.Duration) (resume func() error, err error)
+}
+
+// VolumeSizes is the optional ability to measure volumes.
+type VolumeSizes interface {
+	Volumes
+	// VolumeUsage returns the disk space that a volume takes, in bytes. It may take long, and stops when ctx ends.
+	VolumeUsage(ctx context.Context, name string) (int64, error)
 }

@@ -58,9 +58,6 @@ func (d *Driver) Relaunch(ctx context.Context, name string) (driver.Status, erro
 // still Exited.
 func (d *Driver) renew(ctx context.Context, m machine, status driver.Status, img image.Image) (*os.File, error) {
 	r, err := d.plan(ctx, status.Spec, img)
-	if err == nil {
-		err = d.makeVolumes(status.Spec) // in case a volume was deleted by hand
-	}
 	if err != nil {
 		return nil, err
 	}

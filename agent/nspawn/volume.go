@@ -70,6 +70,14 @@ func (d *Driver) VolumesDir() (string, error) {
 	return d.volumesDir(), os.MkdirAll(d.volumesDir(), 0o700)
 }
 
+// VolumeUsage implements driver.VolumeSizes.
+func (d *Driver) VolumeUsage(ctx context.Context, name string) (int64, error) {
+	if err := muster.CheckName("name", name); err != nil {
+		return 0, err
+	}
+	return usedBelow(ctx, filepath.Join(d.volumesDir(), name))
+}
+
 // RenameVolume implements driver.VolumeFiles.
 func (d *Driver) RenameVolume(_ context.Context, from, to string) error {
 	if err := errors.Join(muster.CheckName("from", from), muster.CheckName("to", to)); err != nil {
@@ -160,8 +168,8 @@ func remove(ctx context.Context, root *os.Root, entry fs.DirEntry, levels int) e
 	return root.RemoveAll(entry.Name())
 }
 
-// makeVolumes creates the missing volumes of a machine. For a new machine, the caller holds d.mu until the machine's
-// record exists, so that none of the volumes can be removed before.
+// makeVolumes creates the missing volumes of a machine. The caller holds d.mu until the machine's record exists, so
+// that none of the volumes can be removed before. If the server knows ids, the agent has created or checked them.
 func (d *Driver) makeVolumes(spec driver.Spec) error {
 	for _, v := range spec.Volumes {
 		if v.Name == "" {

@@ -13,6 +13,29 @@ import (
 	"github.com/muster-cloud/muster"
 )
 
+// AcceptVolumeAcceptVolumeAcceptVolumePayload includes the requested fields of the GraphQL type AcceptVolumePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `acceptVolume`.
+type AcceptVolumeAcceptVolumeAcceptVolumePayload struct {
+	// The volume.
+	Volume *Volume `json:"volume"`
+}
+
+// GetVolume returns AcceptVolumeAcceptVolumeAcceptVolumePayload.Volume, and is useful for accessing the field via an interface.
+func (v *AcceptVolumeAcceptVolumeAcceptVolumePayload) GetVolume() *Volume { return v.Volume }
+
+// AcceptVolumeResponse is returned by AcceptVolume on success.
+type AcceptVolumeResponse struct {
+	// Makes the directory that is in the place of a REPLACED volume the volume. Fails with CONFLICT for any other status.
+	AcceptVolume *AcceptVolumeAcceptVolumeAcceptVolumePayload `json:"acceptVolume"`
+}
+
+// GetAcceptVolume returns AcceptVolumeResponse.AcceptVolume, and is useful for accessing the field via an interface.
+func (v *AcceptVolumeResponse) GetAcceptVolume() *AcceptVolumeAcceptVolumeAcceptVolumePayload {
+	return v.AcceptVolume
+}
+
 // AccessKey includes the GraphQL fields of AccessKey requested by the fragment AccessKey.
 // The GraphQL type's documentation follows.
 //
@@ -1051,6 +1074,10 @@ type DeployAppDeployAppDeployAppPayload struct {
 	Release *Release `json:"release"`
 	// The changed settings; empty for a repeated request.
 	Changes []muster.FieldChange `json:"changes"`
+	// The volume of each path; empty for a repeated request.
+	Volumes []muster.PlannedVolume `json:"volumes"`
+	// The effects that may be unexpected; empty for a repeated request.
+	Warnings []muster.Warning `json:"warnings"`
 }
 
 // GetApp returns DeployAppDeployAppDeployAppPayload.App, and is useful for accessing the field via an interface.
@@ -1061,6 +1088,12 @@ func (v *DeployAppDeployAppDeployAppPayload) GetRelease() *Release { return v.Re
 
 // GetChanges returns DeployAppDeployAppDeployAppPayload.Changes, and is useful for accessing the field via an interface.
 func (v *DeployAppDeployAppDeployAppPayload) GetChanges() []muster.FieldChange { return v.Changes }
+
+// GetVolumes returns DeployAppDeployAppDeployAppPayload.Volumes, and is useful for accessing the field via an interface.
+func (v *DeployAppDeployAppDeployAppPayload) GetVolumes() []muster.PlannedVolume { return v.Volumes }
+
+// GetWarnings returns DeployAppDeployAppDeployAppPayload.Warnings, and is useful for accessing the field via an interface.
+func (v *DeployAppDeployAppDeployAppPayload) GetWarnings() []muster.Warning { return v.Warnings }
 
 // DeployAppResponse is returned by DeployApp on success.
 type DeployAppResponse struct {
@@ -1479,6 +1512,29 @@ func (v *Explanation) GetBecause() []string { return v.Because }
 
 // GetRemedies returns Explanation.Remedies, and is useful for accessing the field via an interface.
 func (v *Explanation) GetRemedies() []muster.Remedy { return v.Remedies }
+
+// ForceRemoveVolumeRemoveVolumeRemoveVolumePayload includes the requested fields of the GraphQL type RemoveVolumePayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `removeVolume`.
+type ForceRemoveVolumeRemoveVolumeRemoveVolumePayload struct {
+	// The volume.
+	Volume *Volume `json:"volume"`
+}
+
+// GetVolume returns ForceRemoveVolumeRemoveVolumeRemoveVolumePayload.Volume, and is useful for accessing the field via an interface.
+func (v *ForceRemoveVolumeRemoveVolumeRemoveVolumePayload) GetVolume() *Volume { return v.Volume }
+
+// ForceRemoveVolumeResponse is returned by ForceRemoveVolume on success.
+type ForceRemoveVolumeResponse struct {
+	// Deletes a volume and its data. Fails with CONFLICT while an instance or an app uses it, even a stopped one.
+	RemoveVolume *ForceRemoveVolumeRemoveVolumeRemoveVolumePayload `json:"removeVolume"`
+}
+
+// GetRemoveVolume returns ForceRemoveVolumeResponse.RemoveVolume, and is useful for accessing the field via an interface.
+func (v *ForceRemoveVolumeResponse) GetRemoveVolume() *ForceRemoveVolumeRemoveVolumeRemoveVolumePayload {
+	return v.RemoveVolume
+}
 
 // ForgetNodeForgetNodeForgetNodePayload includes the requested fields of the GraphQL type ForgetNodePayload.
 // The GraphQL type's documentation follows.
@@ -2243,6 +2299,32 @@ type InstanceUsageEdge struct {
 
 // GetNode returns InstanceUsageEdge.Node, and is useful for accessing the field via an interface.
 func (v *InstanceUsageEdge) GetNode() *InstanceUsage { return v.Node }
+
+// InstanceWarningsInstance includes the requested fields of the GraphQL type Instance.
+// The GraphQL type's documentation follows.
+//
+// A systemd-nspawn container on a node.
+type InstanceWarningsInstance struct {
+	// The name of the instance; not unique.
+	Name string `json:"name"`
+	// A warning for each volume of an app to which this instance, which is no replica, can write without `shared`.
+	Warnings []muster.Warning `json:"warnings"`
+}
+
+// GetName returns InstanceWarningsInstance.Name, and is useful for accessing the field via an interface.
+func (v *InstanceWarningsInstance) GetName() string { return v.Name }
+
+// GetWarnings returns InstanceWarningsInstance.Warnings, and is useful for accessing the field via an interface.
+func (v *InstanceWarningsInstance) GetWarnings() []muster.Warning { return v.Warnings }
+
+// InstanceWarningsResponse is returned by InstanceWarnings on success.
+type InstanceWarningsResponse struct {
+	// Returns an instance, or null if it does not exist.
+	Instance *InstanceWarningsInstance `json:"instance"`
+}
+
+// GetInstance returns InstanceWarningsResponse.Instance, and is useful for accessing the field via an interface.
+func (v *InstanceWarningsResponse) GetInstance() *InstanceWarningsInstance { return v.Instance }
 
 // JoinNodeJoinNodeJoinNodePayload includes the requested fields of the GraphQL type JoinNodePayload.
 // The GraphQL type's documentation follows.
@@ -3803,6 +3885,10 @@ type Release struct {
 	Actor string `json:"actor"`
 	// The time of its deployment.
 	CreatedAt time.Time `json:"createdAt"`
+	// The `VOLUME` paths of the image that stay on the disk of each replica.
+	TemporaryVolumes []string `json:"temporaryVolumes"`
+	// The names of the volumes that are mounted as `shared`.
+	SharedVolumes []string `json:"sharedVolumes"`
 }
 
 // GetNumber returns Release.Number, and is useful for accessing the field via an interface.
@@ -3843,6 +3929,12 @@ func (v *Release) GetActor() string { return v.Actor }
 
 // GetCreatedAt returns Release.CreatedAt, and is useful for accessing the field via an interface.
 func (v *Release) GetCreatedAt() time.Time { return v.CreatedAt }
+
+// GetTemporaryVolumes returns Release.TemporaryVolumes, and is useful for accessing the field via an interface.
+func (v *Release) GetTemporaryVolumes() []string { return v.TemporaryVolumes }
+
+// GetSharedVolumes returns Release.SharedVolumes, and is useful for accessing the field via an interface.
+func (v *Release) GetSharedVolumes() []string { return v.SharedVolumes }
 
 // ReleaseBrakeReleaseBrakeReleaseBrakePayload includes the requested fields of the GraphQL type ReleaseBrakePayload.
 // The GraphQL type's documentation follows.
@@ -4360,7 +4452,7 @@ func (v *RemoveVolumeRemoveVolumeRemoveVolumePayload) GetVolume() *Volume { retu
 
 // RemoveVolumeResponse is returned by RemoveVolume on success.
 type RemoveVolumeResponse struct {
-	// Deletes a volume and its data. Fails with CONFLICT while an instance uses the volume.
+	// Deletes a volume and its data. Fails with CONFLICT while an instance or an app uses it, even a stopped one.
 	RemoveVolume *RemoveVolumeRemoveVolumeRemoveVolumePayload `json:"removeVolume"`
 }
 
@@ -4554,7 +4646,8 @@ func (v *RestartServiceRestartServiceRestartServicePayload) GetRevision() int64 
 // RestoreVolumeResponse is returned by RestoreVolume on success.
 type RestoreVolumeResponse struct {
 	// Starts to restore a backup as a volume. Volumes that have its name are renamed and kept, on every node. Fails with
-	// CONFLICT while an instance uses one of them.
+	// CONFLICT while an instance uses one of them. The volumes of its app that were backed up together with it are restored
+	// too, unless `alone` or `as` is set.
 	RestoreVolume *RestoreVolumeRestoreVolumeRestoreVolumePayload `json:"restoreVolume"`
 }
 
@@ -4784,6 +4877,10 @@ type RollbackAppRollbackAppRollbackAppPayload struct {
 	Release *Release `json:"release"`
 	// The changed settings; empty for a repeated request.
 	Changes []muster.FieldChange `json:"changes"`
+	// The volume of each path; empty for a repeated request.
+	Volumes []muster.PlannedVolume `json:"volumes"`
+	// The effects that may be unexpected; empty for a repeated request.
+	Warnings []muster.Warning `json:"warnings"`
 }
 
 // GetApp returns RollbackAppRollbackAppRollbackAppPayload.App, and is useful for accessing the field via an interface.
@@ -4796,6 +4893,14 @@ func (v *RollbackAppRollbackAppRollbackAppPayload) GetRelease() *Release { retur
 func (v *RollbackAppRollbackAppRollbackAppPayload) GetChanges() []muster.FieldChange {
 	return v.Changes
 }
+
+// GetVolumes returns RollbackAppRollbackAppRollbackAppPayload.Volumes, and is useful for accessing the field via an interface.
+func (v *RollbackAppRollbackAppRollbackAppPayload) GetVolumes() []muster.PlannedVolume {
+	return v.Volumes
+}
+
+// GetWarnings returns RollbackAppRollbackAppRollbackAppPayload.Warnings, and is useful for accessing the field via an interface.
+func (v *RollbackAppRollbackAppRollbackAppPayload) GetWarnings() []muster.Warning { return v.Warnings }
 
 // Rollout includes the requested fields of the GraphQL type Rollout.
 // The GraphQL type's documentation follows.
@@ -4959,6 +5064,43 @@ type ScaleAppScaleAppScaleAppPayload struct {
 
 // GetApp returns ScaleAppScaleAppScaleAppPayload.App, and is useful for accessing the field via an interface.
 func (v *ScaleAppScaleAppScaleAppPayload) GetApp() *App { return v.App }
+
+// ScaleAppWithWarningsResponse is returned by ScaleAppWithWarnings on success.
+type ScaleAppWithWarningsResponse struct {
+	// Sets the number of replicas. Those with the highest numbers are removed first.
+	ScaleApp *ScaleAppWithWarningsScaleAppScaleAppPayload `json:"scaleApp"`
+}
+
+// GetScaleApp returns ScaleAppWithWarningsResponse.ScaleApp, and is useful for accessing the field via an interface.
+func (v *ScaleAppWithWarningsResponse) GetScaleApp() *ScaleAppWithWarningsScaleAppScaleAppPayload {
+	return v.ScaleApp
+}
+
+// ScaleAppWithWarningsScaleAppScaleAppPayload includes the requested fields of the GraphQL type ScaleAppPayload.
+// The GraphQL type's documentation follows.
+//
+// The result of `scaleApp`.
+type ScaleAppWithWarningsScaleAppScaleAppPayload struct {
+	// The app.
+	App *App `json:"app"`
+	// The volume of each path.
+	Volumes []muster.PlannedVolume `json:"volumes"`
+	// The effects that may be unexpected.
+	Warnings []muster.Warning `json:"warnings"`
+}
+
+// GetApp returns ScaleAppWithWarningsScaleAppScaleAppPayload.App, and is useful for accessing the field via an interface.
+func (v *ScaleAppWithWarningsScaleAppScaleAppPayload) GetApp() *App { return v.App }
+
+// GetVolumes returns ScaleAppWithWarningsScaleAppScaleAppPayload.Volumes, and is useful for accessing the field via an interface.
+func (v *ScaleAppWithWarningsScaleAppScaleAppPayload) GetVolumes() []muster.PlannedVolume {
+	return v.Volumes
+}
+
+// GetWarnings returns ScaleAppWithWarningsScaleAppScaleAppPayload.Warnings, and is useful for accessing the field via an interface.
+func (v *ScaleAppWithWarningsScaleAppScaleAppPayload) GetWarnings() []muster.Warning {
+	return v.Warnings
+}
 
 // ScanVolumeBackupsResponse is returned by ScanVolumeBackups on success.
 type ScanVolumeBackupsResponse struct {
@@ -6375,6 +6517,19 @@ type Volume struct {
 	Removing bool `json:"removing"`
 	// The instances that use the volume, including stopped ones.
 	Instances []InstanceName `json:"instances"`
+	// The random id that is also stored with its data; empty until its node has reported one.
+	ID string `json:"id"`
+	// Whether its node has its data.
+	Status muster.VolumeStatus `json:"status"`
+	// The app that used it first, as `NAME` or `PROJECT/NAME`, which may have been removed since. Empty for none, and for a
+	// key that is limited to some nodes.
+	Owner string `json:"owner"`
+	// The apps that mount it, including stopped ones, as `NAME` or `PROJECT/NAME`.
+	Apps []string `json:"apps"`
+	// Its disk usage in bytes at the last measurement; null if there is none.
+	Size *int64 `json:"size"`
+	// Its newest backup; null for none.
+	LastBackup *muster.VolumeBackup `json:"lastBackup"`
 }
 
 // GetName returns Volume.Name, and is useful for accessing the field via an interface.
@@ -6388,6 +6543,24 @@ func (v *Volume) GetRemoving() bool { return v.Removing }
 
 // GetInstances returns Volume.Instances, and is useful for accessing the field via an interface.
 func (v *Volume) GetInstances() []InstanceName { return v.Instances }
+
+// GetID returns Volume.ID, and is useful for accessing the field via an interface.
+func (v *Volume) GetID() string { return v.ID }
+
+// GetStatus returns Volume.Status, and is useful for accessing the field via an interface.
+func (v *Volume) GetStatus() muster.VolumeStatus { return v.Status }
+
+// GetOwner returns Volume.Owner, and is useful for accessing the field via an interface.
+func (v *Volume) GetOwner() string { return v.Owner }
+
+// GetApps returns Volume.Apps, and is useful for accessing the field via an interface.
+func (v *Volume) GetApps() []string { return v.Apps }
+
+// GetSize returns Volume.Size, and is useful for accessing the field via an interface.
+func (v *Volume) GetSize() *int64 { return v.Size }
+
+// GetLastBackup returns Volume.LastBackup, and is useful for accessing the field via an interface.
+func (v *Volume) GetLastBackup() *muster.VolumeBackup { return v.LastBackup }
 
 // VolumeConnection includes the GraphQL fields of VolumeConnection requested by the fragment VolumeConnection.
 // The GraphQL type's documentation follows.
@@ -7220,6 +7393,14 @@ func (v *Why) __premarshalJSON() (*__premarshalWhy, error) {
 	return &retval, nil
 }
 
+// __AcceptVolumeInput is used internally by genqlient
+type __AcceptVolumeInput struct {
+	Input muster.AcceptVolumeInput `json:"input"`
+}
+
+// GetInput returns __AcceptVolumeInput.Input, and is useful for accessing the field via an interface.
+func (v *__AcceptVolumeInput) GetInput() muster.AcceptVolumeInput { return v.Input }
+
 // __AdoptInstanceInput is used internally by genqlient
 type __AdoptInstanceInput struct {
 	Id string `json:"id"`
@@ -7678,6 +7859,18 @@ func (v *__ExplainInput) GetId() *string { return v.Id }
 // GetChanges returns __ExplainInput.Changes, and is useful for accessing the field via an interface.
 func (v *__ExplainInput) GetChanges() int { return v.Changes }
 
+// __ForceRemoveVolumeInput is used internally by genqlient
+type __ForceRemoveVolumeInput struct {
+	Name   string  `json:"name"`
+	NodeId *string `json:"nodeId"`
+}
+
+// GetName returns __ForceRemoveVolumeInput.Name, and is useful for accessing the field via an interface.
+func (v *__ForceRemoveVolumeInput) GetName() string { return v.Name }
+
+// GetNodeId returns __ForceRemoveVolumeInput.NodeId, and is useful for accessing the field via an interface.
+func (v *__ForceRemoveVolumeInput) GetNodeId() *string { return v.NodeId }
+
 // __ForgetNodeInput is used internally by genqlient
 type __ForgetNodeInput struct {
 	Id string `json:"id"`
@@ -7729,6 +7922,14 @@ func (v *__InstanceLogsInput) GetTail() *int { return v.Tail }
 
 // GetFollow returns __InstanceLogsInput.Follow, and is useful for accessing the field via an interface.
 func (v *__InstanceLogsInput) GetFollow() *bool { return v.Follow }
+
+// __InstanceWarningsInput is used internally by genqlient
+type __InstanceWarningsInput struct {
+	Id string `json:"id"`
+}
+
+// GetId returns __InstanceWarningsInput.Id, and is useful for accessing the field via an interface.
+func (v *__InstanceWarningsInput) GetId() string { return v.Id }
 
 // __JoinNodeInput is used internally by genqlient
 type __JoinNodeInput struct {
@@ -8740,6 +8941,14 @@ type __ScaleAppInput struct {
 // GetInput returns __ScaleAppInput.Input, and is useful for accessing the field via an interface.
 func (v *__ScaleAppInput) GetInput() muster.ScaleAppInput { return v.Input }
 
+// __ScaleAppWithWarningsInput is used internally by genqlient
+type __ScaleAppWithWarningsInput struct {
+	Input muster.ScaleAppInput `json:"input"`
+}
+
+// GetInput returns __ScaleAppWithWarningsInput.Input, and is useful for accessing the field via an interface.
+func (v *__ScaleAppWithWarningsInput) GetInput() muster.ScaleAppInput { return v.Input }
+
 // __ScanVolumeBackupsInput is used internally by genqlient
 type __ScanVolumeBackupsInput struct {
 	Name string `json:"name"`
@@ -9064,6 +9273,65 @@ func (v *__WatchServicesInput) GetInitial() *bool { return v.Initial }
 
 // GetFilter returns __WatchServicesInput.Filter, and is useful for accessing the field via an interface.
 func (v *__WatchServicesInput) GetFilter() *muster.ServiceFilter { return v.Filter }
+
+// The mutation executed by AcceptVolume.
+const AcceptVolume_Operation = `
+mutation AcceptVolume ($input: AcceptVolumeInput!) {
+	acceptVolume(input: $input) {
+		volume {
+			... Volume
+		}
+	}
+}
+fragment Volume on Volume {
+	name
+	node {
+		id
+	}
+	removing
+	instances {
+		id
+		name
+		status
+	}
+	id
+	status
+	owner
+	apps
+	size
+	lastBackup {
+		id
+		at
+		size
+		volumeId
+	}
+}
+`
+
+func AcceptVolume(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input muster.AcceptVolumeInput,
+) (data_ *AcceptVolumeResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "AcceptVolume",
+		Query:  AcceptVolume_Operation,
+		Variables: &__AcceptVolumeInput{
+			Input: input,
+		},
+	}
+
+	data_ = &AcceptVolumeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
 
 // The mutation executed by AdoptInstance.
 const AdoptInstance_Operation = `
@@ -9418,6 +9686,8 @@ fragment Release on Release {
 	onePerNode
 	actor
 	createdAt
+	temporaryVolumes
+	sharedVolumes
 }
 `
 
@@ -9616,6 +9886,7 @@ fragment VolumeJobFields on VolumeJob {
 		dataAt
 		as
 		keptAs
+		volumeId
 	}
 }
 `
@@ -9672,6 +9943,7 @@ fragment VolumeJobFields on VolumeJob {
 		dataAt
 		as
 		keptAs
+		volumeId
 	}
 }
 `
@@ -9967,6 +10239,19 @@ mutation DeployApp ($input: DeployAppInput!) {
 			from
 			to
 		}
+		volumes {
+			replica
+			path
+			volume
+			use
+			sharedWith
+		}
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
 	}
 }
 fragment App on App {
@@ -10074,6 +10359,8 @@ fragment Release on Release {
 	onePerNode
 	actor
 	createdAt
+	temporaryVolumes
+	sharedVolumes
 }
 `
 
@@ -10484,6 +10771,67 @@ func Explain(
 	return data_, err_
 }
 
+// The mutation executed by ForceRemoveVolume.
+const ForceRemoveVolume_Operation = `
+mutation ForceRemoveVolume ($name: String!, $nodeId: ID) {
+	removeVolume(input: {name:$name,nodeId:$nodeId,force:true}) {
+		volume {
+			... Volume
+		}
+	}
+}
+fragment Volume on Volume {
+	name
+	node {
+		id
+	}
+	removing
+	instances {
+		id
+		name
+		status
+	}
+	id
+	status
+	owner
+	apps
+	size
+	lastBackup {
+		id
+		at
+		size
+		volumeId
+	}
+}
+`
+
+func ForceRemoveVolume(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	name string,
+	nodeId *string,
+) (data_ *ForceRemoveVolumeResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ForceRemoveVolume",
+		Query:  ForceRemoveVolume_Operation,
+		Variables: &__ForceRemoveVolumeInput{
+			Name:   name,
+			NodeId: nodeId,
+		},
+	}
+
+	data_ = &ForceRemoveVolumeResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by ForgetNode.
 const ForgetNode_Operation = `
 mutation ForgetNode ($id: ID!) {
@@ -10856,6 +11204,46 @@ func InstanceLogsForwardData(interfaceChan interface{}, jsonRawMsg json.RawMessa
 	}
 	dataChan_ <- wsResp
 	return nil
+}
+
+// The query executed by InstanceWarnings.
+const InstanceWarnings_Operation = `
+query InstanceWarnings ($id: ID!) {
+	instance(id: $id) {
+		name
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
+	}
+}
+`
+
+func InstanceWarnings(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	id string,
+) (data_ *InstanceWarningsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "InstanceWarnings",
+		Query:  InstanceWarnings_Operation,
+		Variables: &__InstanceWarningsInput{
+			Id: id,
+		},
+	}
+
+	data_ = &InstanceWarningsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
 }
 
 // The mutation executed by JoinNode.
@@ -12429,6 +12817,7 @@ fragment VolumeJobFields on VolumeJob {
 		dataAt
 		as
 		keptAs
+		volumeId
 	}
 }
 fragment PageInfo on PageInfo {
@@ -12487,10 +12876,14 @@ fragment VolumeRecordFields on VolumeRecord {
 	attemptedAt
 	failure
 	revision
+	volumeId
+	owner
+	paused
 	backups {
 		id
 		at
 		size
+		volumeId
 	}
 	kept {
 		name
@@ -12570,6 +12963,17 @@ fragment Volume on Volume {
 		id
 		name
 		status
+	}
+	id
+	status
+	owner
+	apps
+	size
+	lastBackup {
+		id
+		at
+		size
+		volumeId
 	}
 }
 fragment PageInfo on PageInfo {
@@ -12937,6 +13341,19 @@ query PlanApp ($input: DeployAppInput!) {
 			node
 			reason
 		}
+		volumes {
+			replica
+			path
+			volume
+			use
+			sharedWith
+		}
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
 	}
 }
 `
@@ -13124,10 +13541,14 @@ fragment VolumeRecordFields on VolumeRecord {
 	attemptedAt
 	failure
 	revision
+	volumeId
+	owner
+	paused
 	backups {
 		id
 		at
 		size
+		volumeId
 	}
 	kept {
 		name
@@ -13187,6 +13608,7 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 				as
 				keptAs
 				temporary
+				volumeId
 			}
 			policy {
 				keep
@@ -13280,6 +13702,13 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 			}
 		}
 		removeVolumes
+		volumes {
+			name
+			id
+			new
+			mayBeEmpty
+			superseded
+		}
 	}
 }
 `
@@ -13644,6 +14073,7 @@ fragment VolumeJobFields on VolumeJob {
 		dataAt
 		as
 		keptAs
+		volumeId
 	}
 }
 `
@@ -14464,6 +14894,17 @@ fragment Volume on Volume {
 		name
 		status
 	}
+	id
+	status
+	owner
+	apps
+	size
+	lastBackup {
+		id
+		at
+		size
+		volumeId
+	}
 }
 `
 
@@ -14829,6 +15270,8 @@ fragment Release on Release {
 	onePerNode
 	actor
 	createdAt
+	temporaryVolumes
+	sharedVolumes
 }
 `
 
@@ -15117,6 +15560,7 @@ fragment VolumeJobFields on VolumeJob {
 		dataAt
 		as
 		keptAs
+		volumeId
 	}
 }
 `
@@ -15466,6 +15910,19 @@ mutation RollbackApp ($input: RollbackAppInput!) {
 			from
 			to
 		}
+		volumes {
+			replica
+			path
+			volume
+			use
+			sharedWith
+		}
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
 	}
 }
 fragment App on App {
@@ -15573,6 +16030,8 @@ fragment Release on Release {
 	onePerNode
 	actor
 	createdAt
+	temporaryVolumes
+	sharedVolumes
 }
 `
 
@@ -15762,6 +16221,79 @@ func ScaleApp(
 	return data_, err_
 }
 
+// The mutation executed by ScaleAppWithWarnings.
+const ScaleAppWithWarnings_Operation = `
+mutation ScaleAppWithWarnings ($input: ScaleAppInput!) {
+	scaleApp(input: $input) {
+		app {
+			... App
+		}
+		volumes {
+			replica
+			path
+			volume
+			use
+			sharedWith
+		}
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
+	}
+}
+fragment App on App {
+	id
+	project
+	name
+	replicas
+	readyReplicas
+	updatedReplicas
+	waitingReplicas
+	status
+	statusReason
+	desired
+	paused
+	targetRelease
+	currentRelease
+	previousRelease
+	latestRelease
+	rollout {
+		surge
+		unavailable
+		deadline
+	}
+	createdAt
+	revision
+}
+`
+
+func ScaleAppWithWarnings(
+	ctx_ context.Context,
+	client_ graphql.Client,
+	input muster.ScaleAppInput,
+) (data_ *ScaleAppWithWarningsResponse, err_ error) {
+	req_ := &graphql.Request{
+		OpName: "ScaleAppWithWarnings",
+		Query:  ScaleAppWithWarnings_Operation,
+		Variables: &__ScaleAppWithWarningsInput{
+			Input: input,
+		},
+	}
+
+	data_ = &ScaleAppWithWarningsResponse{}
+	resp_ := &graphql.Response{Data: data_}
+
+	err_ = client_.MakeRequest(
+		ctx_,
+		req_,
+		resp_,
+	)
+
+	return data_, err_
+}
+
 // The mutation executed by ScanVolumeBackups.
 const ScanVolumeBackups_Operation = `
 mutation ScanVolumeBackups ($name: String!) {
@@ -15789,6 +16321,7 @@ fragment VolumeJobFields on VolumeJob {
 		dataAt
 		as
 		keptAs
+		volumeId
 	}
 }
 `
@@ -15834,10 +16367,14 @@ fragment VolumeRecordFields on VolumeRecord {
 	attemptedAt
 	failure
 	revision
+	volumeId
+	owner
+	paused
 	backups {
 		id
 		at
 		size
+		volumeId
 	}
 	kept {
 		name
@@ -17000,6 +17537,7 @@ fragment VolumeJobFields on VolumeJob {
 		dataAt
 		as
 		keptAs
+		volumeId
 	}
 }
 `
@@ -17054,6 +17592,7 @@ fragment VolumeJobFields on VolumeJob {
 		dataAt
 		as
 		keptAs
+		volumeId
 	}
 }
 `
@@ -17097,10 +17636,14 @@ fragment VolumeRecordFields on VolumeRecord {
 	attemptedAt
 	failure
 	revision
+	volumeId
+	owner
+	paused
 	backups {
 		id
 		at
 		size
+		volumeId
 	}
 	kept {
 		name

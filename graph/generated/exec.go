@@ -52,6 +52,11 @@ type DirectiveRoot struct {
 }
 
 type ComplexityRoot struct {
+	AcceptVolumePayload struct {
+		Revision func(childComplexity int) int
+		Volume   func(childComplexity int) int
+	}
+
 	AccessKey struct {
 		CreatedAt   func(childComplexity int) int
 		CreatedBy   func(childComplexity int) int
@@ -154,6 +159,8 @@ type ComplexityRoot struct {
 		Creates    func(childComplexity int) int
 		Placements func(childComplexity int) int
 		Release    func(childComplexity int) int
+		Volumes    func(childComplexity int) int
+		Warnings   func(childComplexity int) int
 	}
 
 	Assignment struct {
@@ -187,6 +194,7 @@ type ComplexityRoot struct {
 		RemoveVolumes   func(childComplexity int) int
 		Subnet          func(childComplexity int) int
 		VolumeTasks     func(childComplexity int) int
+		Volumes         func(childComplexity int) int
 	}
 
 	AuditConnection struct {
@@ -385,6 +393,8 @@ type ComplexityRoot struct {
 		Changes  func(childComplexity int) int
 		Release  func(childComplexity int) int
 		Revision func(childComplexity int) int
+		Volumes  func(childComplexity int) int
+		Warnings func(childComplexity int) int
 	}
 
 	DeployServicePayload struct {
@@ -594,6 +604,7 @@ type ComplexityRoot struct {
 		UnhealthyBecause func(childComplexity int) int
 		Usage            func(childComplexity int) int
 		Volumes          func(childComplexity int) int
+		Warnings         func(childComplexity int) int
 		Why              func(childComplexity int) int
 	}
 
@@ -637,6 +648,7 @@ type ComplexityRoot struct {
 		KeptAs    func(childComplexity int) int
 		Name      func(childComplexity int) int
 		Temporary func(childComplexity int) int
+		VolumeID  func(childComplexity int) int
 	}
 
 	JoinNodePayload struct {
@@ -724,6 +736,7 @@ type ComplexityRoot struct {
 	}
 
 	Mutation struct {
+		AcceptVolume               func(childComplexity int, input muster.AcceptVolumeInput) int
 		AdoptInstance              func(childComplexity int, input AdoptInstanceInput) int
 		AnswerAgentRequest         func(childComplexity int, input muster.AgentAnswerInput) int
 		BackUpVolume               func(childComplexity int, input BackUpVolumeInput) int
@@ -923,6 +936,14 @@ type ComplexityRoot struct {
 		Replica func(childComplexity int) int
 	}
 
+	PlannedVolume struct {
+		Path       func(childComplexity int) int
+		Replica    func(childComplexity int) int
+		SharedWith func(childComplexity int) int
+		Use        func(childComplexity int) int
+		Volume     func(childComplexity int) int
+	}
+
 	Published struct {
 		Address  func(childComplexity int) int
 		Port     func(childComplexity int) int
@@ -1067,21 +1088,23 @@ type ComplexityRoot struct {
 	}
 
 	Release struct {
-		Actor        func(childComplexity int) int
-		AppID        func(childComplexity int) int
-		BeforeDeploy func(childComplexity int) int
-		CreatedAt    func(childComplexity int) int
-		EnvNames     func(childComplexity int) int
-		Exclusive    func(childComplexity int) int
-		ID           func(childComplexity int) int
-		ImageDigest  func(childComplexity int) int
-		Number       func(childComplexity int) int
-		OnePerNode   func(childComplexity int) int
-		Output       func(childComplexity int) int
-		RestartOf    func(childComplexity int) int
-		Spec         func(childComplexity int) int
-		Status       func(childComplexity int) int
-		StatusReason func(childComplexity int) int
+		Actor            func(childComplexity int) int
+		AppID            func(childComplexity int) int
+		BeforeDeploy     func(childComplexity int) int
+		CreatedAt        func(childComplexity int) int
+		EnvNames         func(childComplexity int) int
+		Exclusive        func(childComplexity int) int
+		ID               func(childComplexity int) int
+		ImageDigest      func(childComplexity int) int
+		Number           func(childComplexity int) int
+		OnePerNode       func(childComplexity int) int
+		Output           func(childComplexity int) int
+		RestartOf        func(childComplexity int) int
+		SharedVolumes    func(childComplexity int) int
+		Spec             func(childComplexity int) int
+		Status           func(childComplexity int) int
+		StatusReason     func(childComplexity int) int
+		TemporaryVolumes func(childComplexity int) int
 	}
 
 	ReleaseBrakePayload struct {
@@ -1233,6 +1256,8 @@ type ComplexityRoot struct {
 		Changes  func(childComplexity int) int
 		Release  func(childComplexity int) int
 		Revision func(childComplexity int) int
+		Volumes  func(childComplexity int) int
+		Warnings func(childComplexity int) int
 	}
 
 	Rollout struct {
@@ -1255,6 +1280,8 @@ type ComplexityRoot struct {
 	ScaleAppPayload struct {
 		App      func(childComplexity int) int
 		Revision func(childComplexity int) int
+		Volumes  func(childComplexity int) int
+		Warnings func(childComplexity int) int
 	}
 
 	ScanVolumeBackupsPayload struct {
@@ -1560,16 +1587,31 @@ type ComplexityRoot struct {
 	}
 
 	Volume struct {
-		Instances func(childComplexity int) int
-		Name      func(childComplexity int) int
-		Node      func(childComplexity int) int
-		Removing  func(childComplexity int) int
+		Apps       func(childComplexity int) int
+		ID         func(childComplexity int) int
+		Instances  func(childComplexity int) int
+		LastBackup func(childComplexity int) int
+		Name       func(childComplexity int) int
+		Node       func(childComplexity int) int
+		Owner      func(childComplexity int) int
+		Removing   func(childComplexity int) int
+		Size       func(childComplexity int) int
+		Status     func(childComplexity int) int
+	}
+
+	VolumeAssignment struct {
+		ID         func(childComplexity int) int
+		MayBeEmpty func(childComplexity int) int
+		Name       func(childComplexity int) int
+		New        func(childComplexity int) int
+		Superseded func(childComplexity int) int
 	}
 
 	VolumeBackup struct {
-		At   func(childComplexity int) int
-		ID   func(childComplexity int) int
-		Size func(childComplexity int) int
+		At       func(childComplexity int) int
+		ID       func(childComplexity int) int
+		Size     func(childComplexity int) int
+		VolumeID func(childComplexity int) int
 	}
 
 	VolumeConnection struct {
@@ -1624,8 +1666,11 @@ type ComplexityRoot struct {
 		Failure      func(childComplexity int) int
 		Kept         func(childComplexity int) int
 		Name         func(childComplexity int) int
+		Owner        func(childComplexity int) int
+		Paused       func(childComplexity int) int
 		Revision     func(childComplexity int) int
 		Verification func(childComplexity int) int
+		VolumeID     func(childComplexity int) int
 	}
 
 	VolumeRecordConnection struct {
@@ -1648,6 +1693,13 @@ type ComplexityRoot struct {
 		Retain  func(childComplexity int) int
 		Service func(childComplexity int) int
 		Volumes func(childComplexity int) int
+	}
+
+	Warning struct {
+		Acknowledge func(childComplexity int) int
+		Avoid       func(childComplexity int) int
+		Code        func(childComplexity int) int
+		Message     func(childComplexity int) int
 	}
 
 	Why struct {
@@ -1702,6 +1754,7 @@ type InstanceResolver interface {
 
 	Changes(ctx context.Context, obj *muster.Instance, first *int) ([]*muster.Change, error)
 	Why(ctx context.Context, obj *muster.Instance) (*muster.Why, error)
+	Warnings(ctx context.Context, obj *muster.Instance) ([]*muster.Warning, error)
 }
 type JoinTokenResolver interface {
 	Role(ctx context.Context, obj *muster.JoinToken) (*muster.NodeRole, error)
@@ -1736,6 +1789,7 @@ type MutationResolver interface {
 	RecoverApp(ctx context.Context, input muster.RecoverAppInput) (*RecoverAppPayload, error)
 	SetVolumeBackupKey(ctx context.Context, input SetVolumeBackupKeyInput) (*SetVolumeBackupKeyPayload, error)
 	RevealVolumeBackupKey(ctx context.Context, input RevealVolumeBackupKeyInput) (*RevealVolumeBackupKeyPayload, error)
+	AcceptVolume(ctx context.Context, input muster.AcceptVolumeInput) (*AcceptVolumePayload, error)
 	RemoveVolume(ctx context.Context, input muster.RemoveVolumeInput) (*RemoveVolumePayload, error)
 	DeployService(ctx context.Context, input muster.DeployServiceInput) (*DeployServicePayload, error)
 	RegisterService(ctx context.Context, input muster.RegisterServiceInput) (*RegisterServicePayload, error)
@@ -1881,6 +1935,11 @@ type VolumeResolver interface {
 	Node(ctx context.Context, obj *muster.Volume) (*muster.Node, error)
 
 	Instances(ctx context.Context, obj *muster.Volume) ([]*muster.Instance, error)
+
+	Owner(ctx context.Context, obj *muster.Volume) (string, error)
+	Apps(ctx context.Context, obj *muster.Volume) ([]string, error)
+	Size(ctx context.Context, obj *muster.Volume) (*int64, error)
+	LastBackup(ctx context.Context, obj *muster.Volume) (*muster.VolumeBackup, error)
 }
 type WhyResolver interface {
 	Cause(ctx context.Context, obj *muster.Why) (*muster.Change, error)
@@ -1907,6 +1966,19 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 	ec := newExecutionContext(nil, e, nil)
 	_ = ec
 	switch typeName + "." + field {
+
+	case "AcceptVolumePayload.revision":
+		if e.ComplexityRoot.AcceptVolumePayload.Revision == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AcceptVolumePayload.Revision(childComplexity), true
+	case "AcceptVolumePayload.volume":
+		if e.ComplexityRoot.AcceptVolumePayload.Volume == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AcceptVolumePayload.Volume(childComplexity), true
 
 	case "AccessKey.createdAt":
 		if e.ComplexityRoot.AccessKey.CreatedAt == nil {
@@ -2344,6 +2416,18 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.AppPlan.Release(childComplexity), true
+	case "AppPlan.volumes":
+		if e.ComplexityRoot.AppPlan.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppPlan.Volumes(childComplexity), true
+	case "AppPlan.warnings":
+		if e.ComplexityRoot.AppPlan.Warnings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.AppPlan.Warnings(childComplexity), true
 
 	case "Assignment.addr":
 		if e.ComplexityRoot.Assignment.Addr == nil {
@@ -2508,6 +2592,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Assignments.VolumeTasks(childComplexity), true
+	case "Assignments.volumes":
+		if e.ComplexityRoot.Assignments.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Assignments.Volumes(childComplexity), true
 
 	case "AuditConnection.edges":
 		if e.ComplexityRoot.AuditConnection.Edges == nil {
@@ -3288,6 +3378,18 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.DeployAppPayload.Revision(childComplexity), true
+	case "DeployAppPayload.volumes":
+		if e.ComplexityRoot.DeployAppPayload.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DeployAppPayload.Volumes(childComplexity), true
+	case "DeployAppPayload.warnings":
+		if e.ComplexityRoot.DeployAppPayload.Warnings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DeployAppPayload.Warnings(childComplexity), true
 
 	case "DeployServicePayload.revision":
 		if e.ComplexityRoot.DeployServicePayload.Revision == nil {
@@ -4161,6 +4263,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Instance.Volumes(childComplexity), true
+	case "Instance.warnings":
+		if e.ComplexityRoot.Instance.Warnings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Instance.Warnings(childComplexity), true
 	case "Instance.why":
 		if e.ComplexityRoot.Instance.Why == nil {
 			break
@@ -4334,6 +4442,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.JobVolume.Temporary(childComplexity), true
+	case "JobVolume.volumeId":
+		if e.ComplexityRoot.JobVolume.VolumeID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.JobVolume.VolumeID(childComplexity), true
 
 	case "JoinNodePayload.ca":
 		if e.ComplexityRoot.JoinNodePayload.CA == nil {
@@ -4635,6 +4749,17 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.Move.Reason(childComplexity), true
 
+	case "Mutation.acceptVolume":
+		if e.ComplexityRoot.Mutation.AcceptVolume == nil {
+			break
+		}
+
+		args, err := ec.field_Mutation_acceptVolume_args(ctx, rawArgs)
+		if err != nil {
+			return 0, false
+		}
+
+		return e.ComplexityRoot.Mutation.AcceptVolume(childComplexity, args["input"].(muster.AcceptVolumeInput)), true
 	case "Mutation.adoptInstance":
 		if e.ComplexityRoot.Mutation.AdoptInstance == nil {
 			break
@@ -5912,6 +6037,37 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.Placement.Replica(childComplexity), true
 
+	case "PlannedVolume.path":
+		if e.ComplexityRoot.PlannedVolume.Path == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedVolume.Path(childComplexity), true
+	case "PlannedVolume.replica":
+		if e.ComplexityRoot.PlannedVolume.Replica == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedVolume.Replica(childComplexity), true
+	case "PlannedVolume.sharedWith":
+		if e.ComplexityRoot.PlannedVolume.SharedWith == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedVolume.SharedWith(childComplexity), true
+	case "PlannedVolume.use":
+		if e.ComplexityRoot.PlannedVolume.Use == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedVolume.Use(childComplexity), true
+	case "PlannedVolume.volume":
+		if e.ComplexityRoot.PlannedVolume.Volume == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PlannedVolume.Volume(childComplexity), true
+
 	case "Published.address":
 		if e.ComplexityRoot.Published.Address == nil {
 			break
@@ -6777,6 +6933,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Release.RestartOf(childComplexity), true
+	case "Release.sharedVolumes":
+		if e.ComplexityRoot.Release.SharedVolumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.SharedVolumes(childComplexity), true
 	case "Release.spec":
 		if e.ComplexityRoot.Release.Spec == nil {
 			break
@@ -6795,6 +6957,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Release.StatusReason(childComplexity), true
+	case "Release.temporaryVolumes":
+		if e.ComplexityRoot.Release.TemporaryVolumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Release.TemporaryVolumes(childComplexity), true
 
 	case "ReleaseBrakePayload.brake":
 		if e.ComplexityRoot.ReleaseBrakePayload.Brake == nil {
@@ -7310,6 +7478,18 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.RollbackAppPayload.Revision(childComplexity), true
+	case "RollbackAppPayload.volumes":
+		if e.ComplexityRoot.RollbackAppPayload.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RollbackAppPayload.Volumes(childComplexity), true
+	case "RollbackAppPayload.warnings":
+		if e.ComplexityRoot.RollbackAppPayload.Warnings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.RollbackAppPayload.Warnings(childComplexity), true
 
 	case "Rollout.deadline":
 		if e.ComplexityRoot.Rollout.Deadline == nil {
@@ -7374,6 +7554,18 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ScaleAppPayload.Revision(childComplexity), true
+	case "ScaleAppPayload.volumes":
+		if e.ComplexityRoot.ScaleAppPayload.Volumes == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ScaleAppPayload.Volumes(childComplexity), true
+	case "ScaleAppPayload.warnings":
+		if e.ComplexityRoot.ScaleAppPayload.Warnings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ScaleAppPayload.Warnings(childComplexity), true
 
 	case "ScanVolumeBackupsPayload.job":
 		if e.ComplexityRoot.ScanVolumeBackupsPayload.Job == nil {
@@ -8768,12 +8960,30 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.VerifyVolumeBackupPayload.Revision(childComplexity), true
 
+	case "Volume.apps":
+		if e.ComplexityRoot.Volume.Apps == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Volume.Apps(childComplexity), true
+	case "Volume.id":
+		if e.ComplexityRoot.Volume.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Volume.ID(childComplexity), true
 	case "Volume.instances":
 		if e.ComplexityRoot.Volume.Instances == nil {
 			break
 		}
 
 		return e.ComplexityRoot.Volume.Instances(childComplexity), true
+	case "Volume.lastBackup":
+		if e.ComplexityRoot.Volume.LastBackup == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Volume.LastBackup(childComplexity), true
 	case "Volume.name":
 		if e.ComplexityRoot.Volume.Name == nil {
 			break
@@ -8786,12 +8996,61 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Volume.Node(childComplexity), true
+	case "Volume.owner":
+		if e.ComplexityRoot.Volume.Owner == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Volume.Owner(childComplexity), true
 	case "Volume.removing":
 		if e.ComplexityRoot.Volume.Removing == nil {
 			break
 		}
 
 		return e.ComplexityRoot.Volume.Removing(childComplexity), true
+	case "Volume.size":
+		if e.ComplexityRoot.Volume.Size == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Volume.Size(childComplexity), true
+	case "Volume.status":
+		if e.ComplexityRoot.Volume.Status == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Volume.Status(childComplexity), true
+
+	case "VolumeAssignment.id":
+		if e.ComplexityRoot.VolumeAssignment.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeAssignment.ID(childComplexity), true
+	case "VolumeAssignment.mayBeEmpty":
+		if e.ComplexityRoot.VolumeAssignment.MayBeEmpty == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeAssignment.MayBeEmpty(childComplexity), true
+	case "VolumeAssignment.name":
+		if e.ComplexityRoot.VolumeAssignment.Name == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeAssignment.Name(childComplexity), true
+	case "VolumeAssignment.new":
+		if e.ComplexityRoot.VolumeAssignment.New == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeAssignment.New(childComplexity), true
+	case "VolumeAssignment.superseded":
+		if e.ComplexityRoot.VolumeAssignment.Superseded == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeAssignment.Superseded(childComplexity), true
 
 	case "VolumeBackup.at":
 		if e.ComplexityRoot.VolumeBackup.At == nil {
@@ -8811,6 +9070,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.VolumeBackup.Size(childComplexity), true
+	case "VolumeBackup.volumeId":
+		if e.ComplexityRoot.VolumeBackup.VolumeID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeBackup.VolumeID(childComplexity), true
 
 	case "VolumeConnection.edges":
 		if e.ComplexityRoot.VolumeConnection.Edges == nil {
@@ -9016,6 +9281,18 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.VolumeRecord.Name(childComplexity), true
+	case "VolumeRecord.owner":
+		if e.ComplexityRoot.VolumeRecord.Owner == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecord.Owner(childComplexity), true
+	case "VolumeRecord.paused":
+		if e.ComplexityRoot.VolumeRecord.Paused == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecord.Paused(childComplexity), true
 	case "VolumeRecord.revision":
 		if e.ComplexityRoot.VolumeRecord.Revision == nil {
 			break
@@ -9028,6 +9305,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.VolumeRecord.Verification(childComplexity), true
+	case "VolumeRecord.volumeId":
+		if e.ComplexityRoot.VolumeRecord.VolumeID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeRecord.VolumeID(childComplexity), true
 
 	case "VolumeRecordConnection.edges":
 		if e.ComplexityRoot.VolumeRecordConnection.Edges == nil {
@@ -9109,6 +9392,31 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.VolumeTask.Volumes(childComplexity), true
+
+	case "Warning.acknowledge":
+		if e.ComplexityRoot.Warning.Acknowledge == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Warning.Acknowledge(childComplexity), true
+	case "Warning.avoid":
+		if e.ComplexityRoot.Warning.Avoid == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Warning.Avoid(childComplexity), true
+	case "Warning.code":
+		if e.ComplexityRoot.Warning.Code == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Warning.Code(childComplexity), true
+	case "Warning.message":
+		if e.ComplexityRoot.Warning.Message == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Warning.Message(childComplexity), true
 
 	case "Why.because":
 		if e.ComplexityRoot.Why.Because == nil {
@@ -9220,6 +9528,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 	ec := newExecutionContext(opCtx, e, make(chan graphql.DeferredResult))
 	inputUnmarshalers := func() *graphql.InputUnmarshalerIndex {
 		return graphql.NewInputUnmarshalerIndex(
+			graphql.NewInputUnmarshaler("AcceptVolumeInput", ec.unmarshalInputAcceptVolumeInput),
 			graphql.NewInputUnmarshaler("AdoptInstanceInput", ec.unmarshalInputAdoptInstanceInput),
 			graphql.NewInputUnmarshaler("AnswerAgentRequestInput", ec.unmarshalInputAnswerAgentRequestInput),
 			graphql.NewInputUnmarshaler("AppFilter", ec.unmarshalInputAppFilter),
@@ -9302,6 +9611,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("VerifyFeedInput", ec.unmarshalInputVerifyFeedInput),
 			graphql.NewInputUnmarshaler("VerifyVolumeBackupInput", ec.unmarshalInputVerifyVolumeBackupInput),
 			graphql.NewInputUnmarshaler("VolumeBackupInput", ec.unmarshalInputVolumeBackupInput),
+			graphql.NewInputUnmarshaler("VolumeDirectoryInput", ec.unmarshalInputVolumeDirectoryInput),
 			graphql.NewInputUnmarshaler("VolumeMountInput", ec.unmarshalInputVolumeMountInput),
 			graphql.NewInputUnmarshaler("VolumeResultInput", ec.unmarshalInputVolumeResultInput),
 			graphql.NewInputUnmarshaler("VolumeTaskResultInput", ec.unmarshalInputVolumeTaskResultInput),
@@ -9905,7 +10215,8 @@ type Mutation {
   ): BackUpVolumePayload @auth(requires: OPERATOR)
   """
   Starts to restore a backup as a volume. Volumes that have its name are renamed and kept, on every node. Fails with
-  CONFLICT while an instance uses one of them.
+  CONFLICT while an instance uses one of them. The volumes of its app that were backed up together with it are restored
+  too, unless ` + "`" + `alone` + "`" + ` or ` + "`" + `as` + "`" + ` is set.
   """
   restoreVolume(
     "The backup and its destination."
@@ -9954,7 +10265,14 @@ type Mutation {
     "The reason."
     input: RevealVolumeBackupKeyInput!
   ): RevealVolumeBackupKeyPayload @auth(requires: ADMIN)
-  "Deletes a volume and its data. Fails with CONFLICT while an instance uses the volume."
+  """
+  Makes the directory that is in the place of a REPLACED volume the volume. Fails with CONFLICT for any other status.
+  """
+  acceptVolume(
+    "The volume."
+    input: AcceptVolumeInput!
+  ): AcceptVolumePayload @auth(requires: OPERATOR)
+  "Deletes a volume and its data. Fails with CONFLICT while an instance or an app uses it, even a stopped one."
   removeVolume(
     "The volume."
     input: RemoveVolumeInput!
@@ -10630,6 +10948,8 @@ type Instance {
   ): [Change!]!
   "Explains the present state of the instance, and what to do about it."
   why: Why!
+  "A warning for each volume of an app to which this instance, which is no replica, can write without ` + "`" + `shared` + "`" + `."
+  warnings: [Warning!]!
 }
 
 "The reason why a node does not accept an instance."
@@ -11714,6 +12034,10 @@ type Release {
   actor: String!
   "The time of its deployment."
   createdAt: Time!
+  "The ` + "`" + `VOLUME` + "`" + ` paths of the image that stay on the disk of each replica."
+  temporaryVolumes: [String!]!
+  "The names of the volumes that are mounted as ` + "`" + `shared` + "`" + `."
+  sharedVolumes: [String!]!
 }
 
 "What the replicas of a release run. The fields mean the same as in ` + "`" + `DeployServiceInput` + "`" + `."
@@ -11896,7 +12220,8 @@ input DeployAppInput {
   drainFor: Duration
   """
   A command that must exit with 0 in an instance of each new release before its first replica starts. It has the
-  release's variables and ` + "`" + `volumes` + "`" + `, and runs without the entrypoint of the image.
+  release's variables and ` + "`" + `volumes` + "`" + `, and runs without the entrypoint of the image. In an app of one replica, it also has
+  the volumes for the ` + "`" + `VOLUME` + "`" + ` paths of the image, unless the plan warns with ` + "`" + `VOLUME_NOT_MIGRATED` + "`" + `.
   """
   beforeDeploy: [String!]
   """
@@ -11946,6 +12271,13 @@ input DeployAppInput {
   same release.
   """
   requestId: String = ""
+  """
+  The ` + "`" + `VOLUME` + "`" + ` paths of the image that get no volume, so that their files end with each replica. Default ` + "`" + `/tmp` + "`" + `, except
+  for apps that were created before this setting existed.
+  """
+  temporaryVolumes: [String!]
+  "The codes of the warnings to omit from the plan and the result of this request."
+  acknowledge: [String!]
 }
 
 "A setting that a deployment changes."
@@ -11996,6 +12328,53 @@ type AppPlan {
   changes: [FieldChange!]!
   "The replicas in order of their numbers."
   placements: [Placement!]!
+  "The volume of each path."
+  volumes: [PlannedVolume!]!
+  "The effects that may be unexpected."
+  warnings: [Warning!]!
+}
+
+"The data that a path has after a change of an app."
+type PlannedVolume {
+  "The name of the replica; empty for all replicas."
+  replica: String!
+  "The path in the replica."
+  path: String!
+  "The name of the volume, or the path of a host directory; empty for TEMPORARY."
+  volume: String!
+  "What the change does with the volume."
+  use: VolumeUse!
+  "The other apps, and the instances outside of apps, that mount the volume."
+  sharedWith: [String!]!
+}
+
+"What a change of an app does with a volume."
+enum VolumeUse {
+  "It exists, and keeps its data."
+  KEPT
+  "It is created empty."
+  NEW
+  "Others mount it too, or several replicas write to it."
+  SHARED
+  "It is no longer mounted at the path, and keeps its data."
+  LEFT_BEHIND
+  "The path is on the disk of the replica, and is deleted with it."
+  TEMPORARY
+}
+
+"An effect of a request that its sender may not expect. The request is carried out nevertheless."
+type Warning {
+  """
+  Identifies the effect: ` + "`" + `VOLUME_SHARED` + "`" + `, ` + "`" + `VOLUME_LEFT_BEHIND` + "`" + `, ` + "`" + `VOLUME_HIDDEN` + "`" + `, ` + "`" + `VOLUME_NOT_MIGRATED` + "`" + ` or
+  ` + "`" + `VOLUME_AT_TMP` + "`" + `. Later versions may add codes.
+  """
+  code: String!
+  "The effect, for people."
+  message: String!
+  "How to avoid the effect."
+  avoid: String!
+  "How to have the effect without the warning."
+  acknowledge: String!
 }
 
 "The result of ` + "`" + `deployApp` + "`" + `."
@@ -12008,6 +12387,10 @@ type DeployAppPayload {
   changes: [FieldChange!]!
   "The revision at which the change was committed."
   revision: Int64!
+  "The volume of each path; empty for a repeated request."
+  volumes: [PlannedVolume!]!
+  "The effects that may be unexpected; empty for a repeated request."
+  warnings: [Warning!]!
 }
 
 "The input of ` + "`" + `scaleApp` + "`" + `."
@@ -12024,6 +12407,10 @@ type ScaleAppPayload {
   app: App
   "The revision at which the change was committed."
   revision: Int64!
+  "The volume of each path."
+  volumes: [PlannedVolume!]!
+  "The effects that may be unexpected."
+  warnings: [Warning!]!
 }
 
 "The input of ` + "`" + `rollbackApp` + "`" + `."
@@ -12049,6 +12436,10 @@ type RollbackAppPayload {
   changes: [FieldChange!]!
   "The revision at which the change was committed."
   revision: Int64!
+  "The volume of each path; empty for a repeated request."
+  volumes: [PlannedVolume!]!
+  "The effects that may be unexpected; empty for a repeated request."
+  warnings: [Warning!]!
 }
 
 "The input of ` + "`" + `restartApp` + "`" + `."
@@ -12562,6 +12953,8 @@ input VolumeMountInput {
   path: String!
   "Whether the mount is read-only."
   readOnly: Boolean = false
+  "Acknowledges that the volume has other writers, or belongs to another app."
+  shared: Boolean = false
 }
 
 "A named directory on a node that persists after the instances that use it."
@@ -12574,6 +12967,21 @@ type Volume {
   removing: Boolean!
   "The instances that use the volume, including stopped ones."
   instances: [Instance!]!
+  "The random id that is also stored with its data; empty until its node has reported one."
+  id: String!
+  "Whether its node has its data."
+  status: VolumeStatus!
+  """
+  The app that used it first, as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `, which may have been removed since. Empty for none, and for a
+  key that is limited to some nodes.
+  """
+  owner: String!
+  "The apps that mount it, including stopped ones, as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `."
+  apps: [String!]!
+  "Its disk usage in bytes at the last measurement; null if there is none."
+  size: Int64
+  "Its newest backup; null for none."
+  lastBackup: VolumeBackup
 }
 
 "A page of volumes."
@@ -12600,6 +13008,8 @@ input RemoveVolumeInput {
   name: String!
   "The id or uid of the node that stores the volume. Needed only if several nodes have a volume of this name."
   nodeId: ID
+  "Whether to remove it although a stopped app mounts it. That app then starts with an empty volume."
+  force: Boolean = false
 }
 
 "The result of ` + "`" + `removeVolume` + "`" + `."
@@ -12608,6 +13018,61 @@ type RemoveVolumePayload {
   volume: Volume
   "The revision at which the change was committed."
   revision: Int64!
+}
+
+"The input of ` + "`" + `acceptVolume` + "`" + `."
+input AcceptVolumeInput {
+  "The name of the volume."
+  name: String!
+  "The id or uid of the node. Needed only if several nodes have a directory of this name."
+  nodeId: ID
+}
+
+"The result of ` + "`" + `acceptVolume` + "`" + `."
+type AcceptVolumePayload {
+  "The volume."
+  volume: Volume
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"Whether a node has the data of a volume."
+enum VolumeStatus {
+  "It has the data."
+  PRESENT
+  "The directory of the volume does not exist. Its disk may not be mounted."
+  MISSING
+  "Another directory is in the place of the volume, such as an empty mount point or a copy."
+  REPLACED
+}
+
+"A directory in the place of a volume, as its agent observes it."
+input VolumeDirectoryInput {
+  "The name of the volume."
+  name: String!
+  "The id that is stored with the directory; empty for none."
+  id: String!
+  "Whether it has neither an id nor files."
+  empty: Boolean!
+  "Its disk usage in bytes; absent until it is measured."
+  size: Int64
+}
+
+"Tells a node which directory is a volume."
+type VolumeAssignment {
+  "The name of the volume."
+  name: String!
+  """
+  The id that the directory must have. If it is empty, the node gives the directory an id and reports it. No instance
+  starts with the volume until the assignments have that id.
+  """
+  id: String!
+  "Whether the node may create the directory."
+  new: Boolean!
+  "Whether the node may give an id to an empty directory."
+  mayBeEmpty: Boolean!
+  "Whether a restore or recovery has given the directory up, so that no instance may start with it."
+  superseded: Boolean!
 }
 
 # --- cluster ---------------------------------------------------------------
@@ -12709,6 +13174,10 @@ enum ConditionName {
   DISK_FAILED
   "The server was started with ` + "`" + `--insecure` + "`" + ` and accepts connections from other machines without TLS."
   INSECURE
+  "The last backup of a volume has paused its writers for more than half of the allowed time."
+  VOLUME_BACKUP_SLOW
+  "An image or an upload that is in use is missing or damaged, and no server that answers has an intact copy."
+  FILES_DAMAGED
 }
 
 "Whether a condition is active."
@@ -12844,6 +13313,8 @@ input RegisterNodeInput {
   appliedRevision: Int64 = 0
   "All instances on the node, at most 1,024."
   instances: [InstanceReportInput!]
+  "The directories of those ` + "`" + `volumes` + "`" + ` that the agent could examine."
+  volumeDirectories: [VolumeDirectoryInput!]
 }
 
 "The result of ` + "`" + `registerNode` + "`" + `."
@@ -12956,6 +13427,8 @@ input ReportInstancesInput {
   instances: [InstanceReportInput!]!
   "The results of the assigned volume tasks that have ended."
   volumeTasks: [VolumeTaskResultInput!]
+  "The directories of those ` + "`" + `volumes` + "`" + ` that the agent could examine."
+  volumeDirectories: [VolumeDirectoryInput!]
 }
 
 "An instance as its agent observes it."
@@ -13164,6 +13637,8 @@ type Assignments {
   removeVolumes: [String!]!
   "The work on volumes. The node cancels a task that is no longer listed."
   volumeTasks: [VolumeTask!]!
+  "The volumes that the node has or needs, if it has the feature ` + "`" + `volume-ids` + "`" + `."
+  volumes: [VolumeAssignment!]!
 }
 
 "The networks of the cluster, as a node needs them for routing."
@@ -13965,6 +14440,8 @@ input RestoreVolumeInput {
   as: String
   "The id or uid of its node; default the node of the volume if that is HEALTHY, else any."
   nodeId: ID
+  "Whether to leave out the volumes that were backed up together with it. ` + "`" + `as` + "`" + ` implies this."
+  alone: Boolean
 }
 
 "The result of ` + "`" + `restoreVolume` + "`" + `."
@@ -14037,7 +14514,7 @@ type ScheduleVolumeBackupsPayload {
 input RecoverAppInput {
   "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
   id: ID!
-  "The id of the backup, if one volume is lost; the newest if absent."
+  "The id of a backup, which also selects those made together with it; the newest if absent."
   backup: String
   "The id or uid of the new node; default any that fits."
   nodeId: ID
@@ -14149,6 +14626,12 @@ type VolumeRecord {
   kept: [KeptVolume!]!
   "The revision of its last change."
   revision: Int64!
+  "The id of the volume that its app must have; empty if unknown."
+  volumeId: String!
+  "The app that used the volume first, which may have been removed since; empty for none."
+  owner: String!
+  "The time for which the last backup has paused the writers."
+  paused: Duration!
 }
 
 "A backup of a volume."
@@ -14159,6 +14642,8 @@ type VolumeBackup {
   at: Time!
   "The size of the files in bytes; 0 if unknown."
   size: Int64!
+  "The id of the volume that was backed up; empty if unknown."
+  volumeId: String!
 }
 
 "A backup of a volume, as an agent has found it."
@@ -14169,6 +14654,8 @@ input VolumeBackupInput {
   at: Time!
   "The size of the files in bytes; 0 if unknown."
   size: Int64!
+  "The id of the volume that was backed up; absent if unknown."
+  volumeId: String
 }
 
 "A volume that a restore has replaced. It may have data that is newer than the backup."
@@ -14239,6 +14726,8 @@ type JobVolume {
   keptAs: String!
   "The volume into which the backup is downloaded."
   temporary: String!
+  "The id of the volume to back up or set aside; empty if it has none. The job leaves other directories alone."
+  volumeId: String!
 }
 
 "The purpose of a job."
@@ -14783,6 +15272,16 @@ var parsedSchema = gqlparser.MustLoadSchema(sources...)
 // Each function is generated once per unique object type, deduplicating the
 // switch statements that were previously inlined in every fieldContext_* function.
 
+func (ec *executionContext) childFields_AcceptVolumePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "volume":
+		return ec.fieldContext_AcceptVolumePayload_volume(ctx, field)
+	case "revision":
+		return ec.fieldContext_AcceptVolumePayload_revision(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type AcceptVolumePayload", field.Name)
+}
+
 func (ec *executionContext) childFields_AccessKey(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "id":
@@ -14987,6 +15486,10 @@ func (ec *executionContext) childFields_AppPlan(ctx context.Context, field graph
 		return ec.fieldContext_AppPlan_changes(ctx, field)
 	case "placements":
 		return ec.fieldContext_AppPlan_placements(ctx, field)
+	case "volumes":
+		return ec.fieldContext_AppPlan_volumes(ctx, field)
+	case "warnings":
+		return ec.fieldContext_AppPlan_warnings(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type AppPlan", field.Name)
 }
@@ -15053,6 +15556,8 @@ func (ec *executionContext) childFields_Assignments(ctx context.Context, field g
 		return ec.fieldContext_Assignments_removeVolumes(ctx, field)
 	case "volumeTasks":
 		return ec.fieldContext_Assignments_volumeTasks(ctx, field)
+	case "volumes":
+		return ec.fieldContext_Assignments_volumes(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Assignments", field.Name)
 }
@@ -15449,6 +15954,10 @@ func (ec *executionContext) childFields_DeployAppPayload(ctx context.Context, fi
 		return ec.fieldContext_DeployAppPayload_changes(ctx, field)
 	case "revision":
 		return ec.fieldContext_DeployAppPayload_revision(ctx, field)
+	case "volumes":
+		return ec.fieldContext_DeployAppPayload_volumes(ctx, field)
+	case "warnings":
+		return ec.fieldContext_DeployAppPayload_warnings(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type DeployAppPayload", field.Name)
 }
@@ -15869,6 +16378,8 @@ func (ec *executionContext) childFields_Instance(ctx context.Context, field grap
 		return ec.fieldContext_Instance_changes(ctx, field)
 	case "why":
 		return ec.fieldContext_Instance_why(ctx, field)
+	case "warnings":
+		return ec.fieldContext_Instance_warnings(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Instance", field.Name)
 }
@@ -15953,6 +16464,8 @@ func (ec *executionContext) childFields_JobVolume(ctx context.Context, field gra
 		return ec.fieldContext_JobVolume_keptAs(ctx, field)
 	case "temporary":
 		return ec.fieldContext_JobVolume_temporary(ctx, field)
+	case "volumeId":
+		return ec.fieldContext_JobVolume_volumeId(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type JobVolume", field.Name)
 }
@@ -16397,6 +16910,22 @@ func (ec *executionContext) childFields_Placement(ctx context.Context, field gra
 	return nil, fmt.Errorf("no field named %q was found under type Placement", field.Name)
 }
 
+func (ec *executionContext) childFields_PlannedVolume(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "replica":
+		return ec.fieldContext_PlannedVolume_replica(ctx, field)
+	case "path":
+		return ec.fieldContext_PlannedVolume_path(ctx, field)
+	case "volume":
+		return ec.fieldContext_PlannedVolume_volume(ctx, field)
+	case "use":
+		return ec.fieldContext_PlannedVolume_use(ctx, field)
+	case "sharedWith":
+		return ec.fieldContext_PlannedVolume_sharedWith(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type PlannedVolume", field.Name)
+}
+
 func (ec *executionContext) childFields_Published(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "port":
@@ -16631,6 +17160,10 @@ func (ec *executionContext) childFields_Release(ctx context.Context, field graph
 		return ec.fieldContext_Release_actor(ctx, field)
 	case "createdAt":
 		return ec.fieldContext_Release_createdAt(ctx, field)
+	case "temporaryVolumes":
+		return ec.fieldContext_Release_temporaryVolumes(ctx, field)
+	case "sharedVolumes":
+		return ec.fieldContext_Release_sharedVolumes(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Release", field.Name)
 }
@@ -16933,6 +17466,10 @@ func (ec *executionContext) childFields_RollbackAppPayload(ctx context.Context, 
 		return ec.fieldContext_RollbackAppPayload_changes(ctx, field)
 	case "revision":
 		return ec.fieldContext_RollbackAppPayload_revision(ctx, field)
+	case "volumes":
+		return ec.fieldContext_RollbackAppPayload_volumes(ctx, field)
+	case "warnings":
+		return ec.fieldContext_RollbackAppPayload_warnings(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type RollbackAppPayload", field.Name)
 }
@@ -16977,6 +17514,10 @@ func (ec *executionContext) childFields_ScaleAppPayload(ctx context.Context, fie
 		return ec.fieldContext_ScaleAppPayload_app(ctx, field)
 	case "revision":
 		return ec.fieldContext_ScaleAppPayload_revision(ctx, field)
+	case "volumes":
+		return ec.fieldContext_ScaleAppPayload_volumes(ctx, field)
+	case "warnings":
+		return ec.fieldContext_ScaleAppPayload_warnings(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ScaleAppPayload", field.Name)
 }
@@ -17569,8 +18110,36 @@ func (ec *executionContext) childFields_Volume(ctx context.Context, field graphq
 		return ec.fieldContext_Volume_removing(ctx, field)
 	case "instances":
 		return ec.fieldContext_Volume_instances(ctx, field)
+	case "id":
+		return ec.fieldContext_Volume_id(ctx, field)
+	case "status":
+		return ec.fieldContext_Volume_status(ctx, field)
+	case "owner":
+		return ec.fieldContext_Volume_owner(ctx, field)
+	case "apps":
+		return ec.fieldContext_Volume_apps(ctx, field)
+	case "size":
+		return ec.fieldContext_Volume_size(ctx, field)
+	case "lastBackup":
+		return ec.fieldContext_Volume_lastBackup(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Volume", field.Name)
+}
+
+func (ec *executionContext) childFields_VolumeAssignment(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "name":
+		return ec.fieldContext_VolumeAssignment_name(ctx, field)
+	case "id":
+		return ec.fieldContext_VolumeAssignment_id(ctx, field)
+	case "new":
+		return ec.fieldContext_VolumeAssignment_new(ctx, field)
+	case "mayBeEmpty":
+		return ec.fieldContext_VolumeAssignment_mayBeEmpty(ctx, field)
+	case "superseded":
+		return ec.fieldContext_VolumeAssignment_superseded(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type VolumeAssignment", field.Name)
 }
 
 func (ec *executionContext) childFields_VolumeBackup(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -17581,6 +18150,8 @@ func (ec *executionContext) childFields_VolumeBackup(ctx context.Context, field 
 		return ec.fieldContext_VolumeBackup_at(ctx, field)
 	case "size":
 		return ec.fieldContext_VolumeBackup_size(ctx, field)
+	case "volumeId":
+		return ec.fieldContext_VolumeBackup_volumeId(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type VolumeBackup", field.Name)
 }
@@ -17693,6 +18264,12 @@ func (ec *executionContext) childFields_VolumeRecord(ctx context.Context, field 
 		return ec.fieldContext_VolumeRecord_kept(ctx, field)
 	case "revision":
 		return ec.fieldContext_VolumeRecord_revision(ctx, field)
+	case "volumeId":
+		return ec.fieldContext_VolumeRecord_volumeId(ctx, field)
+	case "owner":
+		return ec.fieldContext_VolumeRecord_owner(ctx, field)
+	case "paused":
+		return ec.fieldContext_VolumeRecord_paused(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type VolumeRecord", field.Name)
 }
@@ -17739,6 +18316,20 @@ func (ec *executionContext) childFields_VolumeTask(ctx context.Context, field gr
 		return ec.fieldContext_VolumeTask_retain(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type VolumeTask", field.Name)
+}
+
+func (ec *executionContext) childFields_Warning(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "code":
+		return ec.fieldContext_Warning_code(ctx, field)
+	case "message":
+		return ec.fieldContext_Warning_message(ctx, field)
+	case "avoid":
+		return ec.fieldContext_Warning_avoid(ctx, field)
+	case "acknowledge":
+		return ec.fieldContext_Warning_acknowledge(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Warning", field.Name)
 }
 
 func (ec *executionContext) childFields_Why(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
@@ -17932,6 +18523,20 @@ func (ec *executionContext) field_Instance_pendingBecause_args(ctx context.Conte
 		return nil, err
 	}
 	args["first"] = arg0
+	return args, nil
+}
+
+func (ec *executionContext) field_Mutation_acceptVolume_args(ctx context.Context, rawArgs map[string]any) (map[string]any, error) {
+	var err error
+	args := map[string]any{}
+	arg0, err := graphql.ProcessArgField(ctx, rawArgs, "input",
+		func(ctx context.Context, v any) (muster.AcceptVolumeInput, error) {
+			return ec.unmarshalNAcceptVolumeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAcceptVolumeInput(ctx, v)
+		})
+	if err != nil {
+		return nil, err
+	}
+	args["input"] = arg0
 	return args, nil
 }
 
@@ -20269,6 +20874,63 @@ func (ec *executionContext) field___Type_inputFields_args(ctx context.Context, r
 
 // region    **************************** field.gotpl *****************************
 
+func (ec *executionContext) _AcceptVolumePayload_volume(ctx context.Context, field graphql.CollectedField, obj *AcceptVolumePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AcceptVolumePayload_volume(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volume, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.Volume) graphql.Marshaler {
+			return ec.marshalOVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolume(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_AcceptVolumePayload_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AcceptVolumePayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Volume(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AcceptVolumePayload_revision(ctx context.Context, field graphql.CollectedField, obj *AcceptVolumePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AcceptVolumePayload_revision(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Revision, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int64) graphql.Marshaler {
+			return ec.marshalNInt642int64(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AcceptVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("AcceptVolumePayload", field, false, false, "Int64")
+}
+
 func (ec *executionContext) _AccessKey_id(ctx context.Context, field graphql.CollectedField, obj *muster.AccessKey) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -22153,6 +22815,72 @@ func (ec *executionContext) fieldContext_AppPlan_placements(_ context.Context, f
 	return fc, nil
 }
 
+func (ec *executionContext) _AppPlan_volumes(ctx context.Context, field graphql.CollectedField, obj *muster.AppPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppPlan_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.PlannedVolume) graphql.Marshaler {
+			return ec.marshalNPlannedVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPlannedVolumeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppPlan_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AppPlan",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PlannedVolume(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _AppPlan_warnings(ctx context.Context, field graphql.CollectedField, obj *muster.AppPlan) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_AppPlan_warnings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []muster.Warning) graphql.Marshaler {
+			return ec.marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWarningᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_AppPlan_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "AppPlan",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Warning(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Assignment_id(ctx context.Context, field graphql.CollectedField, obj *muster.Assignment) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -22832,6 +23560,39 @@ func (ec *executionContext) fieldContext_Assignments_volumeTasks(_ context.Conte
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_VolumeTask(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Assignments_volumes(ctx context.Context, field graphql.CollectedField, obj *muster.Assignments) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Assignments_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.VolumeAssignment) graphql.Marshaler {
+			return ec.marshalNVolumeAssignment2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeAssignmentᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Assignments_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Assignments",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeAssignment(ctx, field)
 		},
 	}
 	return fc, nil
@@ -26120,6 +26881,72 @@ func (ec *executionContext) _DeployAppPayload_revision(ctx context.Context, fiel
 
 func (ec *executionContext) fieldContext_DeployAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DeployAppPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _DeployAppPayload_volumes(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DeployAppPayload_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.PlannedVolume) graphql.Marshaler {
+			return ec.marshalNPlannedVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPlannedVolumeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_DeployAppPayload_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "DeployAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PlannedVolume(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _DeployAppPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *DeployAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DeployAppPayload_warnings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Warning) graphql.Marshaler {
+			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWarningᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_DeployAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "DeployAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Warning(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _DeployServicePayload_service(ctx context.Context, field graphql.CollectedField, obj *DeployServicePayload) (ret graphql.Marshaler) {
@@ -29791,6 +30618,39 @@ func (ec *executionContext) fieldContext_Instance_why(_ context.Context, field g
 	return fc, nil
 }
 
+func (ec *executionContext) _Instance_warnings(ctx context.Context, field graphql.CollectedField, obj *muster.Instance) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Instance_warnings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Instance().Warnings(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Warning) graphql.Marshaler {
+			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWarningᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Instance_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Instance",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Warning(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _InstanceChange_type(ctx context.Context, field graphql.CollectedField, obj *muster.Event) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -30472,6 +31332,30 @@ func (ec *executionContext) _JobVolume_temporary(ctx context.Context, field grap
 }
 
 func (ec *executionContext) fieldContext_JobVolume_temporary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
+}
+
+func (ec *executionContext) _JobVolume_volumeId(ctx context.Context, field graphql.CollectedField, obj *muster.JobVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_JobVolume_volumeId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.VolumeID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_JobVolume_volumeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
 
@@ -33502,6 +34386,69 @@ func (ec *executionContext) fieldContext_Mutation_revealVolumeBackupKey(ctx cont
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Mutation_revealVolumeBackupKey_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_acceptVolume(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_acceptVolume(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().AcceptVolume(ctx, fc.Args["input"].(muster.AcceptVolumeInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *AcceptVolumePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *AcceptVolumePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *AcceptVolumePayload) graphql.Marshaler {
+			return ec.marshalOAcceptVolumePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAcceptVolumePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_acceptVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AcceptVolumePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_acceptVolume_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -38083,6 +39030,126 @@ func (ec *executionContext) fieldContext_Placement_reason(_ context.Context, fie
 	return graphql.NewScalarFieldContext("Placement", field, false, false, "String")
 }
 
+func (ec *executionContext) _PlannedVolume_replica(ctx context.Context, field graphql.CollectedField, obj *muster.PlannedVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedVolume_replica(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Replica, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedVolume_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
+}
+
+func (ec *executionContext) _PlannedVolume_path(ctx context.Context, field graphql.CollectedField, obj *muster.PlannedVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedVolume_path(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Path, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedVolume_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
+}
+
+func (ec *executionContext) _PlannedVolume_volume(ctx context.Context, field graphql.CollectedField, obj *muster.PlannedVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedVolume_volume(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volume, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedVolume_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
+}
+
+func (ec *executionContext) _PlannedVolume_use(ctx context.Context, field graphql.CollectedField, obj *muster.PlannedVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedVolume_use(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Use, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.VolumeUse) graphql.Marshaler {
+			return ec.marshalNVolumeUse2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeUse(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedVolume_use(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "VolumeUse")
+}
+
+func (ec *executionContext) _PlannedVolume_sharedWith(ctx context.Context, field graphql.CollectedField, obj *muster.PlannedVolume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PlannedVolume_sharedWith(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.SharedWith, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PlannedVolume_sharedWith(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
+}
+
 func (ec *executionContext) _Published_port(ctx context.Context, field graphql.CollectedField, obj *muster.Published) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -42532,6 +43599,54 @@ func (ec *executionContext) fieldContext_Release_createdAt(_ context.Context, fi
 	return graphql.NewScalarFieldContext("Release", field, false, false, "Time")
 }
 
+func (ec *executionContext) _Release_temporaryVolumes(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_temporaryVolumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TemporaryVolumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_temporaryVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
+}
+
+func (ec *executionContext) _Release_sharedVolumes(ctx context.Context, field graphql.CollectedField, obj *muster.Release) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Release_sharedVolumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.SharedVolumes(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Release_sharedVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Release", field, true, false, "String")
+}
+
 func (ec *executionContext) _ReleaseBrakePayload_brake(ctx context.Context, field graphql.CollectedField, obj *ReleaseBrakePayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -44716,6 +45831,72 @@ func (ec *executionContext) fieldContext_RollbackAppPayload_revision(_ context.C
 	return graphql.NewScalarFieldContext("RollbackAppPayload", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _RollbackAppPayload_volumes(ctx context.Context, field graphql.CollectedField, obj *RollbackAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RollbackAppPayload_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.PlannedVolume) graphql.Marshaler {
+			return ec.marshalNPlannedVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPlannedVolumeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RollbackAppPayload_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RollbackAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PlannedVolume(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _RollbackAppPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *RollbackAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_RollbackAppPayload_warnings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Warning) graphql.Marshaler {
+			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWarningᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_RollbackAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "RollbackAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Warning(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Rollout_surge(ctx context.Context, field graphql.CollectedField, obj *muster.Rollout) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -44981,6 +46162,72 @@ func (ec *executionContext) _ScaleAppPayload_revision(ctx context.Context, field
 
 func (ec *executionContext) fieldContext_ScaleAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ScaleAppPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _ScaleAppPayload_volumes(ctx context.Context, field graphql.CollectedField, obj *ScaleAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ScaleAppPayload_volumes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Volumes, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.PlannedVolume) graphql.Marshaler {
+			return ec.marshalNPlannedVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPlannedVolumeᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ScaleAppPayload_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ScaleAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PlannedVolume(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ScaleAppPayload_warnings(ctx context.Context, field graphql.CollectedField, obj *ScaleAppPayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ScaleAppPayload_warnings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*muster.Warning) graphql.Marshaler {
+			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWarningᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ScaleAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ScaleAppPayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Warning(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _ScanVolumeBackupsPayload_job(ctx context.Context, field graphql.CollectedField, obj *ScanVolumeBackupsPayload) (ret graphql.Marshaler) {
@@ -51103,6 +52350,279 @@ func (ec *executionContext) fieldContext_Volume_instances(_ context.Context, fie
 	return fc, nil
 }
 
+func (ec *executionContext) _Volume_id(ctx context.Context, field graphql.CollectedField, obj *muster.Volume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Volume_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Volume_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Volume", field, false, false, "String")
+}
+
+func (ec *executionContext) _Volume_status(ctx context.Context, field graphql.CollectedField, obj *muster.Volume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Volume_status(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Status, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v muster.VolumeStatus) graphql.Marshaler {
+			return ec.marshalNVolumeStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeStatus(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Volume_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Volume", field, false, false, "VolumeStatus")
+}
+
+func (ec *executionContext) _Volume_owner(ctx context.Context, field graphql.CollectedField, obj *muster.Volume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Volume_owner(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Volume().Owner(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Volume_owner(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Volume", field, true, true, "String")
+}
+
+func (ec *executionContext) _Volume_apps(ctx context.Context, field graphql.CollectedField, obj *muster.Volume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Volume_apps(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Volume().Apps(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalNString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Volume_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Volume", field, true, true, "String")
+}
+
+func (ec *executionContext) _Volume_size(ctx context.Context, field graphql.CollectedField, obj *muster.Volume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Volume_size(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Volume().Size(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *int64) graphql.Marshaler {
+			return ec.marshalOInt642ᚖint64(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Volume_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Volume", field, true, true, "Int64")
+}
+
+func (ec *executionContext) _Volume_lastBackup(ctx context.Context, field graphql.CollectedField, obj *muster.Volume) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Volume_lastBackup(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Volume().LastBackup(ctx, obj)
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *muster.VolumeBackup) graphql.Marshaler {
+			return ec.marshalOVolumeBackup2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackup(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Volume_lastBackup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Volume",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VolumeBackup(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _VolumeAssignment_name(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeAssignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeAssignment_name(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Name, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeAssignment_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeAssignment_id(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeAssignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeAssignment_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeAssignment_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeAssignment_new(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeAssignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeAssignment_new(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.New, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeAssignment_new(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _VolumeAssignment_mayBeEmpty(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeAssignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeAssignment_mayBeEmpty(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.MayBeEmpty, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeAssignment_mayBeEmpty(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _VolumeAssignment_superseded(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeAssignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeAssignment_superseded(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Superseded, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeAssignment_superseded(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "Boolean")
+}
+
 func (ec *executionContext) _VolumeBackup_id(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeBackup) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -51173,6 +52693,30 @@ func (ec *executionContext) _VolumeBackup_size(ctx context.Context, field graphq
 
 func (ec *executionContext) fieldContext_VolumeBackup_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _VolumeBackup_volumeId(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeBackup) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeBackup_volumeId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.VolumeID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeBackup_volumeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "String")
 }
 
 func (ec *executionContext) _VolumeConnection_edges(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeConnection) (ret graphql.Marshaler) {
@@ -52105,6 +53649,78 @@ func (ec *executionContext) fieldContext_VolumeRecord_revision(_ context.Context
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Int64")
 }
 
+func (ec *executionContext) _VolumeRecord_volumeId(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecord) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecord_volumeId(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.VolumeID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecord_volumeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeRecord_owner(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecord) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecord_owner(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Owner, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecord_owner(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
+}
+
+func (ec *executionContext) _VolumeRecord_paused(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecord) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeRecord_paused(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Paused, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v time.Duration) graphql.Marshaler {
+			return ec.marshalNDuration2timeᚐDuration(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeRecord_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Duration")
+}
+
 func (ec *executionContext) _VolumeRecordConnection_edges(ctx context.Context, field graphql.CollectedField, obj *muster.VolumeRecordConnection) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -52460,6 +54076,102 @@ func (ec *executionContext) _VolumeTask_retain(ctx context.Context, field graphq
 
 func (ec *executionContext) fieldContext_VolumeTask_retain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
+}
+
+func (ec *executionContext) _Warning_code(ctx context.Context, field graphql.CollectedField, obj *muster.Warning) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Warning_code(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Code, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Warning_code(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Warning", field, false, false, "String")
+}
+
+func (ec *executionContext) _Warning_message(ctx context.Context, field graphql.CollectedField, obj *muster.Warning) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Warning_message(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Message, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Warning_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Warning", field, false, false, "String")
+}
+
+func (ec *executionContext) _Warning_avoid(ctx context.Context, field graphql.CollectedField, obj *muster.Warning) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Warning_avoid(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Avoid, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Warning_avoid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Warning", field, false, false, "String")
+}
+
+func (ec *executionContext) _Warning_acknowledge(ctx context.Context, field graphql.CollectedField, obj *muster.Warning) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Warning_acknowledge(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Acknowledge, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Warning_acknowledge(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Warning", field, false, false, "String")
 }
 
 func (ec *executionContext) _Why_kind(ctx context.Context, field graphql.CollectedField, obj *muster.Why) (ret graphql.Marshaler) {
@@ -54002,6 +55714,55 @@ func (ec *executionContext) fieldContext___Type_isOneOf(_ context.Context, field
 
 // region    **************************** input.gotpl *****************************
 
+func (ec *executionContext) unmarshalInputAcceptVolumeInput(ctx context.Context, obj any) (muster.AcceptVolumeInput, error) {
+	var it muster.AcceptVolumeInput
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name", "nodeId"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "nodeId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("nodeId"))
+			data, err := ec.unmarshalOID2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.NodeID = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalAcceptVolumeInput unmarshals raw into the AcceptVolumeInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalAcceptVolumeInput(ctx context.Context, raw any) (muster.AcceptVolumeInput, error) {
+	var out muster.AcceptVolumeInput
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "AcceptVolumeInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputAdoptInstanceInput(ctx context.Context, obj any) (AdoptInstanceInput, error) {
 	var it AdoptInstanceInput
 	if obj == nil {
@@ -54897,7 +56658,7 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 		asMap["requestId"] = ""
 	}
 
-	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "exclusive", "onePerNode", "surge", "unavailable", "deadline", "backupEvery", "backupKeep", "backupKeepDays", "backupPause", "beforeBackup", "afterBackup", "verifyEvery", "env", "removeEnv", "reset", "replace", "requestId"}
+	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "exclusive", "onePerNode", "surge", "unavailable", "deadline", "backupEvery", "backupKeep", "backupKeepDays", "backupPause", "beforeBackup", "afterBackup", "verifyEvery", "env", "removeEnv", "reset", "replace", "requestId", "temporaryVolumes", "acknowledge"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -55233,6 +56994,20 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 				return it, err
 			}
 			it.RequestID = data
+		case "temporaryVolumes":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("temporaryVolumes"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.TemporaryVolumes = data
+		case "acknowledge":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("acknowledge"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Acknowledge = data
 		}
 	}
 	return it, nil
@@ -57302,7 +59077,7 @@ func (ec *executionContext) unmarshalInputRegisterNodeInput(ctx context.Context,
 		asMap["appliedRevision"] = 0
 	}
 
-	fieldsInOrder := [...]string{"id", "uid", "birthToken", "hostname", "addr", "port", "secure", "role", "cpuCount", "memoryMb", "labels", "incarnation", "version", "bootId", "images", "volumes", "hostPaths", "diskLimits", "features", "epoch", "appliedRevision", "instances"}
+	fieldsInOrder := [...]string{"id", "uid", "birthToken", "hostname", "addr", "port", "secure", "role", "cpuCount", "memoryMb", "labels", "incarnation", "version", "bootId", "images", "volumes", "hostPaths", "diskLimits", "features", "epoch", "appliedRevision", "instances", "volumeDirectories"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -57463,6 +59238,13 @@ func (ec *executionContext) unmarshalInputRegisterNodeInput(ctx context.Context,
 				return it, err
 			}
 			it.Instances = data
+		case "volumeDirectories":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volumeDirectories"))
+			data, err := ec.unmarshalOVolumeDirectoryInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeDirectoryᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.VolumeDirectories = data
 		}
 	}
 	return it, nil
@@ -58042,7 +59824,11 @@ func (ec *executionContext) unmarshalInputRemoveVolumeInput(ctx context.Context,
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"name", "nodeId"}
+	if _, present := asMap["force"]; !present {
+		asMap["force"] = false
+	}
+
+	fieldsInOrder := [...]string{"name", "nodeId", "force"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -58063,6 +59849,13 @@ func (ec *executionContext) unmarshalInputRemoveVolumeInput(ctx context.Context,
 				return it, err
 			}
 			it.NodeID = data
+		case "force":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("force"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Force = data
 		}
 	}
 	return it, nil
@@ -58200,7 +59993,7 @@ func (ec *executionContext) unmarshalInputReportInstancesInput(ctx context.Conte
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"uid", "incarnation", "sequence", "epoch", "appliedRevision", "images", "volumes", "features", "instances", "volumeTasks"}
+	fieldsInOrder := [...]string{"uid", "incarnation", "sequence", "epoch", "appliedRevision", "images", "volumes", "features", "instances", "volumeTasks", "volumeDirectories"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -58277,6 +60070,13 @@ func (ec *executionContext) unmarshalInputReportInstancesInput(ctx context.Conte
 				return it, err
 			}
 			it.VolumeTasks = data
+		case "volumeDirectories":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volumeDirectories"))
+			data, err := ec.unmarshalOVolumeDirectoryInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeDirectoryᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.VolumeDirectories = data
 		}
 	}
 	return it, nil
@@ -58538,7 +60338,7 @@ func (ec *executionContext) unmarshalInputRestoreVolumeInput(ctx context.Context
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"name", "backup", "as", "nodeId"}
+	fieldsInOrder := [...]string{"name", "backup", "as", "nodeId", "alone"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -58573,6 +60373,13 @@ func (ec *executionContext) unmarshalInputRestoreVolumeInput(ctx context.Context
 				return it, err
 			}
 			it.NodeID = data
+		case "alone":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("alone"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Alone = data
 		}
 	}
 	return it, nil
@@ -59902,7 +61709,7 @@ func (ec *executionContext) unmarshalInputVolumeBackupInput(ctx context.Context,
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"id", "at", "size"}
+	fieldsInOrder := [...]string{"id", "at", "size", "volumeId"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -59930,6 +61737,13 @@ func (ec *executionContext) unmarshalInputVolumeBackupInput(ctx context.Context,
 				return it, err
 			}
 			it.Size = data
+		case "volumeId":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("volumeId"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.VolumeID = data
 		}
 	}
 	return it, nil
@@ -59944,6 +61758,69 @@ func (ec *executionContext) unmarshalInputVolumeBackupInput(ctx context.Context,
 func UnmarshalVolumeBackupInput(ctx context.Context, raw any) (muster.VolumeBackup, error) {
 	var out muster.VolumeBackup
 	err := graphql.UnmarshalNamedInputFromContext(ctx, "VolumeBackupInput", raw, &out)
+	return out, err
+}
+
+func (ec *executionContext) unmarshalInputVolumeDirectoryInput(ctx context.Context, obj any) (muster.VolumeDirectory, error) {
+	var it muster.VolumeDirectory
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"name", "id", "empty", "size"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "name":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("name"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Name = data
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		case "empty":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("empty"))
+			data, err := ec.unmarshalNBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Empty = data
+		case "size":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("size"))
+			data, err := ec.unmarshalOInt642ᚖint64(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Size = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalVolumeDirectoryInput unmarshals raw into the VolumeDirectoryInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalVolumeDirectoryInput(ctx context.Context, raw any) (muster.VolumeDirectory, error) {
+	var out muster.VolumeDirectory
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "VolumeDirectoryInput", raw, &out)
 	return out, err
 }
 
@@ -59967,8 +61844,11 @@ func (ec *executionContext) unmarshalInputVolumeMountInput(ctx context.Context, 
 	if _, present := asMap["readOnly"]; !present {
 		asMap["readOnly"] = false
 	}
+	if _, present := asMap["shared"]; !present {
+		asMap["shared"] = false
+	}
 
-	fieldsInOrder := [...]string{"name", "hostPath", "path", "readOnly"}
+	fieldsInOrder := [...]string{"name", "hostPath", "path", "readOnly", "shared"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -60003,6 +61883,13 @@ func (ec *executionContext) unmarshalInputVolumeMountInput(ctx context.Context, 
 				return it, err
 			}
 			it.ReadOnly = data
+		case "shared":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("shared"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Shared = data
 		}
 	}
 	return it, nil
@@ -60153,6 +62040,44 @@ func UnmarshalVolumeTaskResultInput(ctx context.Context, raw any) (muster.Volume
 // endregion ************************** interface.gotpl ***************************
 
 // region    **************************** object.gotpl ****************************
+
+var acceptVolumePayloadImplementors = []string{"AcceptVolumePayload"}
+
+func (ec *executionContext) _AcceptVolumePayload(ctx context.Context, sel ast.SelectionSet, obj *AcceptVolumePayload) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, acceptVolumePayloadImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("AcceptVolumePayload")
+		case "volume":
+			out.Values[i] = ec._AcceptVolumePayload_volume(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "revision":
+			out.Values[i] = ec._AcceptVolumePayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
 
 var accessKeyImplementors = []string{"AccessKey"}
 
@@ -60807,6 +62732,16 @@ func (ec *executionContext) _AppPlan(ctx context.Context, sel ast.SelectionSet, 
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "volumes":
+			out.Values[i] = ec._AppPlan_volumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "warnings":
+			out.Values[i] = ec._AppPlan_warnings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -60995,6 +62930,11 @@ func (ec *executionContext) _Assignments(ctx context.Context, sel ast.SelectionS
 			}
 		case "volumeTasks":
 			out.Values[i] = ec._Assignments_volumeTasks(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumes":
+			out.Values[i] = ec._Assignments_volumes(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -62298,6 +64238,16 @@ func (ec *executionContext) _DeployAppPayload(ctx context.Context, sel ast.Selec
 			}
 		case "revision":
 			out.Values[i] = ec._DeployAppPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumes":
+			out.Values[i] = ec._DeployAppPayload_volumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "warnings":
+			out.Values[i] = ec._DeployAppPayload_warnings(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -63657,6 +65607,12 @@ func (ec *executionContext) _Instance(ctx context.Context, sel ast.SelectionSet,
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Instance_why(ctx, field, obj)
 				})
+		case "warnings":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Instance_warnings(ctx, field, obj)
+				})
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -63929,6 +65885,11 @@ func (ec *executionContext) _JobVolume(ctx context.Context, sel ast.SelectionSet
 			}
 		case "temporary":
 			out.Values[i] = ec._JobVolume_temporary(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumeId":
+			out.Values[i] = ec._JobVolume_volumeId(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -64744,6 +66705,13 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 		case "revealVolumeBackupKey":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_revealVolumeBackupKey(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "acceptVolume":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_acceptVolume(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -65848,6 +67816,59 @@ func (ec *executionContext) _Placement(ctx context.Context, sel ast.SelectionSet
 	return out
 }
 
+var plannedVolumeImplementors = []string{"PlannedVolume"}
+
+func (ec *executionContext) _PlannedVolume(ctx context.Context, sel ast.SelectionSet, obj *muster.PlannedVolume) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, plannedVolumeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("PlannedVolume")
+		case "replica":
+			out.Values[i] = ec._PlannedVolume_replica(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "path":
+			out.Values[i] = ec._PlannedVolume_path(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volume":
+			out.Values[i] = ec._PlannedVolume_volume(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "use":
+			out.Values[i] = ec._PlannedVolume_use(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "sharedWith":
+			out.Values[i] = ec._PlannedVolume_sharedWith(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var publishedImplementors = []string{"Published"}
 
 func (ec *executionContext) _Published(ctx context.Context, sel ast.SelectionSet, obj *muster.Published) graphql.Marshaler {
@@ -66878,6 +68899,16 @@ func (ec *executionContext) _Release(ctx context.Context, sel ast.SelectionSet, 
 			}
 		case "createdAt":
 			out.Values[i] = ec._Release_createdAt(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "temporaryVolumes":
+			out.Values[i] = ec._Release_temporaryVolumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "sharedVolumes":
+			out.Values[i] = ec._Release_sharedVolumes(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -67935,6 +69966,16 @@ func (ec *executionContext) _RollbackAppPayload(ctx context.Context, sel ast.Sel
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "volumes":
+			out.Values[i] = ec._RollbackAppPayload_volumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "warnings":
+			out.Values[i] = ec._RollbackAppPayload_warnings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -68094,6 +70135,16 @@ func (ec *executionContext) _ScaleAppPayload(ctx context.Context, sel ast.Select
 			}
 		case "revision":
 			out.Values[i] = ec._ScaleAppPayload_revision(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumes":
+			out.Values[i] = ec._ScaleAppPayload_volumes(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "warnings":
+			out.Values[i] = ec._ScaleAppPayload_warnings(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -70058,6 +72109,93 @@ func (ec *executionContext) _Volume(ctx context.Context, sel ast.SelectionSet, o
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Volume_instances(ctx, field, obj)
 				})
+		case "id":
+			out.Values[i] = ec._Volume_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "status":
+			out.Values[i] = ec._Volume_status(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "owner":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Volume_owner(ctx, field, obj)
+				})
+		case "apps":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, true,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Volume_apps(ctx, field, obj)
+				})
+		case "size":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Volume_size(ctx, field, obj)
+				})
+		case "lastBackup":
+			out.ResolveConcurrently(ec.OperationContext, &deferred, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Volume_lastBackup(ctx, field, obj)
+				})
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var volumeAssignmentImplementors = []string{"VolumeAssignment"}
+
+func (ec *executionContext) _VolumeAssignment(ctx context.Context, sel ast.SelectionSet, obj *muster.VolumeAssignment) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, volumeAssignmentImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("VolumeAssignment")
+		case "name":
+			out.Values[i] = ec._VolumeAssignment_name(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "id":
+			out.Values[i] = ec._VolumeAssignment_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "new":
+			out.Values[i] = ec._VolumeAssignment_new(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "mayBeEmpty":
+			out.Values[i] = ec._VolumeAssignment_mayBeEmpty(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "superseded":
+			out.Values[i] = ec._VolumeAssignment_superseded(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -70098,6 +72236,11 @@ func (ec *executionContext) _VolumeBackup(ctx context.Context, sel ast.Selection
 			}
 		case "size":
 			out.Values[i] = ec._VolumeBackup_size(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "volumeId":
+			out.Values[i] = ec._VolumeBackup_volumeId(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -70472,6 +72615,21 @@ func (ec *executionContext) _VolumeRecord(ctx context.Context, sel ast.Selection
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "volumeId":
+			out.Values[i] = ec._VolumeRecord_volumeId(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "owner":
+			out.Values[i] = ec._VolumeRecord_owner(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "paused":
+			out.Values[i] = ec._VolumeRecord_paused(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -70618,6 +72776,54 @@ func (ec *executionContext) _VolumeTask(ctx context.Context, sel ast.SelectionSe
 			}
 		case "retain":
 			out.Values[i] = ec._VolumeTask_retain(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var warningImplementors = []string{"Warning"}
+
+func (ec *executionContext) _Warning(ctx context.Context, sel ast.SelectionSet, obj *muster.Warning) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, warningImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Warning")
+		case "code":
+			out.Values[i] = ec._Warning_code(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "message":
+			out.Values[i] = ec._Warning_message(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "avoid":
+			out.Values[i] = ec._Warning_avoid(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "acknowledge":
+			out.Values[i] = ec._Warning_acknowledge(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -71105,6 +73311,11 @@ func (ec *executionContext) ___Type(ctx context.Context, sel ast.SelectionSet, o
 // endregion **************************** object.gotpl ****************************
 
 // region    ***************************** type.gotpl *****************************
+
+func (ec *executionContext) unmarshalNAcceptVolumeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAcceptVolumeInput(ctx context.Context, v any) (muster.AcceptVolumeInput, error) {
+	res, err := ec.unmarshalInputAcceptVolumeInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
 
 func (ec *executionContext) unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚐAccess(ctx context.Context, v any) (muster.Access, error) {
 	tmp, err := graphql.UnmarshalString(v)
@@ -72577,6 +74788,50 @@ func (ec *executionContext) marshalNPlacementAction2githubᚗcomᚋmusterᚑclou
 	return res
 }
 
+func (ec *executionContext) marshalNPlannedVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPlannedVolume(ctx context.Context, sel ast.SelectionSet, v muster.PlannedVolume) graphql.Marshaler {
+	return ec._PlannedVolume(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNPlannedVolume2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPlannedVolumeᚄ(ctx context.Context, sel ast.SelectionSet, v []muster.PlannedVolume) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNPlannedVolume2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPlannedVolume(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNPlannedVolume2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPlannedVolumeᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.PlannedVolume) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNPlannedVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPlannedVolume(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNPlannedVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐPlannedVolume(ctx context.Context, sel ast.SelectionSet, v *muster.PlannedVolume) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "PlannedVolume!")
+		return graphql.Null
+	}
+	return ec._PlannedVolume(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalNPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚐPortProtocol(ctx context.Context, v any) (muster.PortProtocol, error) {
 	tmp, err := graphql.UnmarshalString(v)
 	res := muster.PortProtocol(tmp)
@@ -73335,6 +75590,30 @@ func (ec *executionContext) marshalNVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmu
 	return ec._Volume(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalNVolumeAssignment2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeAssignmentᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.VolumeAssignment) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNVolumeAssignment2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeAssignment(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNVolumeAssignment2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeAssignment(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeAssignment) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "VolumeAssignment!")
+		return graphql.Null
+	}
+	return ec._VolumeAssignment(ctx, sel, v)
+}
+
 func (ec *executionContext) marshalNVolumeBackup2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackup(ctx context.Context, sel ast.SelectionSet, v muster.VolumeBackup) graphql.Marshaler {
 	return ec._VolumeBackup(ctx, sel, &v)
 }
@@ -73357,6 +75636,11 @@ func (ec *executionContext) marshalNVolumeBackup2ᚕgithubᚗcomᚋmusterᚑclou
 
 func (ec *executionContext) unmarshalNVolumeBackupInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackup(ctx context.Context, v any) (muster.VolumeBackup, error) {
 	res, err := ec.unmarshalInputVolumeBackupInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNVolumeDirectoryInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeDirectory(ctx context.Context, v any) (muster.VolumeDirectory, error) {
+	res, err := ec.unmarshalInputVolumeDirectoryInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
@@ -73540,6 +75824,21 @@ func (ec *executionContext) unmarshalNVolumeResultInput2githubᚗcomᚋmusterᚑ
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) unmarshalNVolumeStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeStatus(ctx context.Context, v any) (muster.VolumeStatus, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.VolumeStatus(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNVolumeStatus2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeStatus(ctx context.Context, sel ast.SelectionSet, v muster.VolumeStatus) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "VolumeStatus!")
+	}
+	return res
+}
+
 func (ec *executionContext) marshalNVolumeTask2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTaskᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.VolumeTask) graphql.Marshaler {
 	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
 		fc := graphql.GetFieldContext(ctx)
@@ -73582,6 +75881,65 @@ func (ec *executionContext) marshalNVolumeTaskKind2githubᚗcomᚋmusterᚑcloud
 func (ec *executionContext) unmarshalNVolumeTaskResultInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeTaskResult(ctx context.Context, v any) (muster.VolumeTaskResult, error) {
 	res, err := ec.unmarshalInputVolumeTaskResultInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) unmarshalNVolumeUse2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeUse(ctx context.Context, v any) (muster.VolumeUse, error) {
+	tmp, err := graphql.UnmarshalString(v)
+	res := muster.VolumeUse(tmp)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalNVolumeUse2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeUse(ctx context.Context, sel ast.SelectionSet, v muster.VolumeUse) graphql.Marshaler {
+	_ = sel
+	res := graphql.MarshalString(string(v))
+	if res == graphql.Null {
+		graphql.AddInvalidNullFromMarshaler(ctx, "VolumeUse!")
+	}
+	return res
+}
+
+func (ec *executionContext) marshalNWarning2githubᚗcomᚋmusterᚑcloudᚋmusterᚐWarning(ctx context.Context, sel ast.SelectionSet, v muster.Warning) graphql.Marshaler {
+	return ec._Warning(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNWarning2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWarningᚄ(ctx context.Context, sel ast.SelectionSet, v []muster.Warning) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNWarning2githubᚗcomᚋmusterᚑcloudᚋmusterᚐWarning(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWarningᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Warning) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNWarning2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWarning(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) marshalNWarning2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWarning(ctx context.Context, sel ast.SelectionSet, v *muster.Warning) graphql.Marshaler {
+	if v == nil {
+		graphql.AddInvalidNullError(ctx, "Warning!")
+		return graphql.Null
+	}
+	return ec._Warning(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalNWhy2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐWhyᚄ(ctx context.Context, sel ast.SelectionSet, v []*muster.Why) graphql.Marshaler {
@@ -73748,6 +76106,13 @@ func (ec *executionContext) marshalN__TypeKind2string(ctx context.Context, sel a
 		graphql.AddInvalidNullFromMarshaler(ctx, "__TypeKind!")
 	}
 	return res
+}
+
+func (ec *executionContext) marshalOAcceptVolumePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAcceptVolumePayload(ctx context.Context, sel ast.SelectionSet, v *AcceptVolumePayload) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._AcceptVolumePayload(ctx, sel, v)
 }
 
 func (ec *executionContext) marshalOAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐAccessKey(ctx context.Context, sel ast.SelectionSet, v *muster.AccessKey) graphql.Marshaler {
@@ -74605,6 +76970,24 @@ func (ec *executionContext) marshalOInt642int64(ctx context.Context, sel ast.Sel
 	_ = sel
 	_ = ctx
 	res := graphql.MarshalInt64(v)
+	return res
+}
+
+func (ec *executionContext) unmarshalOInt642ᚖint64(ctx context.Context, v any) (*int64, error) {
+	if v == nil {
+		return nil, nil
+	}
+	res, err := graphql.UnmarshalInt64(v)
+	return &res, graphql.ErrorOnPath(ctx, err)
+}
+
+func (ec *executionContext) marshalOInt642ᚖint64(ctx context.Context, sel ast.SelectionSet, v *int64) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	_ = sel
+	_ = ctx
+	res := graphql.MarshalInt64(*v)
 	return res
 }
 
@@ -75650,6 +78033,13 @@ func (ec *executionContext) marshalOVolume2ᚖgithubᚗcomᚋmusterᚑcloudᚋmu
 	return ec._Volume(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalOVolumeBackup2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackup(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeBackup) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	return ec._VolumeBackup(ctx, sel, v)
+}
+
 func (ec *executionContext) unmarshalOVolumeBackupInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeBackupᚄ(ctx context.Context, v any) ([]muster.VolumeBackup, error) {
 	if v == nil {
 		return nil, nil
@@ -75672,6 +78062,23 @@ func (ec *executionContext) marshalOVolumeConnection2ᚖgithubᚗcomᚋmusterᚑ
 		return graphql.Null
 	}
 	return ec._VolumeConnection(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalOVolumeDirectoryInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeDirectoryᚄ(ctx context.Context, v any) ([]muster.VolumeDirectory, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]muster.VolumeDirectory, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNVolumeDirectoryInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeDirectory(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
 }
 
 func (ec *executionContext) marshalOVolumeJob2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚐVolumeJob(ctx context.Context, sel ast.SelectionSet, v *muster.VolumeJob) graphql.Marshaler {

@@ -8,6 +8,14 @@ import (
 	"github.com/muster-cloud/muster"
 )
 
+// The result of `acceptVolume`.
+type AcceptVolumePayload struct {
+	// The volume.
+	Volume *muster.Volume `json:"volume,omitempty"`
+	// The revision at which the change was committed.
+	Revision int64 `json:"revision"`
+}
+
 // The instance to adopt.
 type AdoptInstanceInput struct {
 	// The id or name of the instance.
@@ -120,6 +128,10 @@ type DeployAppPayload struct {
 	Changes []*muster.FieldChange `json:"changes"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
+	// The volume of each path; empty for a repeated request.
+	Volumes []*muster.PlannedVolume `json:"volumes"`
+	// The effects that may be unexpected; empty for a repeated request.
+	Warnings []*muster.Warning `json:"warnings"`
 }
 
 // The result of `deployService`.
@@ -502,6 +514,10 @@ type RollbackAppPayload struct {
 	Changes []*muster.FieldChange `json:"changes"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
+	// The volume of each path; empty for a repeated request.
+	Volumes []*muster.PlannedVolume `json:"volumes"`
+	// The effects that may be unexpected; empty for a repeated request.
+	Warnings []*muster.Warning `json:"warnings"`
 }
 
 // The access key to rotate.
@@ -543,6 +559,10 @@ type ScaleAppPayload struct {
 	App *muster.App `json:"app,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
+	// The volume of each path.
+	Volumes []*muster.PlannedVolume `json:"volumes"`
+	// The effects that may be unexpected.
+	Warnings []*muster.Warning `json:"warnings"`
 }
 
 // The input of `scanVolumeBackups`.

@@ -32,6 +32,7 @@ func (e Explainer) App(a *muster.App) *muster.Why {
 			w.because("a restore has kept the former data of %s as %s on %s", o.Name, kept.Name, kept.Node)
 		}
 	}
+	w.explainVolumes(a)
 	w.room(a)
 	if strings.Contains(a.StatusReason, "muster app recover") {
 		w.recover(a)
@@ -98,7 +99,7 @@ func (w answer) recover(a *muster.App) {
 				o.Name, o.Backups[0].At.UTC().Format(time.RFC3339))
 		}
 	}
-	w.changeApp(a, "Recover "+w.Name, "recover", "if its node will not return: %s", affects)
+	w.changeApp(a, "Recover "+w.Name, "recover", "if its node or disk will not return: %s", affects)
 }
 
 // releases advises on a rollout that has failed or is paused, and on replicas that fail in the current release.

@@ -24,6 +24,7 @@ type Facts interface {
 	Withheld(*muster.Service) string
 	Refusals(*muster.Instance) []*muster.Refusal
 	VolumeRecordsOf(*muster.App) []*muster.VolumeRecord
+	WarningsOf(*muster.App) []muster.Warning
 	Conditions() []*muster.Condition
 	FailedPulls() []FailedPull
 	// ChangedAt returns the time of a change, or zero when the log no longer has it.

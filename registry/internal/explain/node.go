@@ -146,6 +146,10 @@ func (w answer) nodeConditions(n *muster.Node, objects ...string) {
 		}
 		w.Well = w.Well && c.Notice
 		w.because("node %s: %s", n.ID, c.Message)
+		if c.Code == muster.MissingVolume { // a drain would move nothing
+			w.adviseOnMissingVolume(n, c)
+			continue
+		}
 		onHost := muster.Remedy{
 			Title: "Repair it", Text: "run on " + n.Hostname + ", as root: %s", Command: c.Fix, Host: n.Hostname,
 		}

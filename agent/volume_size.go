@@ -1,0 +1,59 @@
+package agent
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/agent/driver"
+)
+
+// volumeSize is the last measurement of a volume.
+type volumeSize struct {
+	id    string    // of the directory
+	bytes *int64    // nil: it has failed
+	next  time.Time // time of the next measurement
+}
+
+// measureVolumes measures the disk usage of one volume after the other, as often as that of disks.
+func (a *Agent) measureVolumes(ctx context.Context) error {
+	host, ok := a.o.Driver.(driver.VolumeSizes)
+	if !ok {
+		return nil
+	}
+	for sleep(ctx, a.interval(), nil) {
+		names, _ := host.Volumes(ctx) // a report fails with the same error
+		for name := range a.volumes.sizes.Range {
+			if !slices.Contains(names, name.(string)) {
+				a.volumes.sizes.Delete(name)
+			}
+		}
+		measured := false
+		for _, d := range a.readDirectories(names) {
+			began := time.Now()
+			if began.Before(a.volumes.sizeOf(d).next) {
+				continue
+			}
+			size := volumeSize{id: d.ID}
+			if bytes, err := host.VolumeUsage(ctx, d.Name); err == nil {
+				size.bytes = &bytes
+			}
+			size.next = time.Now().Add(max(diskAge, diskRest*time.Since(began)))
+			a.volumes.sizes.Store(d.Name, size)
+			measured = true
+		}
+		if measured {
+			a.reportDue.raise()
+		}
+	}
+	return nil
+}
+
+// sizeOf returns the last measurement of a directory, or zero.
+func (s *volumeState) sizeOf(d muster.VolumeDirectory) volumeSize {
+	if size, ok := s.sizes.Load(d.Name); ok && size.(volumeSize).id == d.ID {
+		return size.(volumeSize)
+	}
+	return volumeSize{}
+}

@@ -1,0 +1,224 @@
+package registry
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster"
+)
+
+// hasVolumeIDs reports whether the agent of a node stores and checks the ids of volumes.
+func hasVolumeIDs(n *muster.Node) bool { return slices.Contains(n.Features, muster.FeatureVolumeIDs) }
+
+// knownVolumes returns the names of a node's volumes, including the missing ones, sorted.
+func knownVolumes(n *muster.Node) []string {
+	names := slices.Clone(n.Volumes)
+	for _, o := range n.VolumeIdentities {
+		names = append(names, o.Name)
+	}
+	return sorted(names)
+}
+
+// applyReportedVolumes returns a node with the volumes of a report, and whether they have changed. The caller writes
+// the node with writeNodeVolumes.
+func applyReportedVolumes(
+	v View, n *muster.Node, names []string, directories []muster.VolumeDirectory,
+) (*muster.Node, bool) {
+	after, changed := reportedVolumes(n, names)
+	var identities []muster.VolumeIdentity
+	if hasVolumeIDs(n) {
+		identities = reportedIdentities(v, n, after.Volumes, directories)
+	}
+	if slices.Equal(identities, n.VolumeIdentities) {
+		return after, changed
+	}
+	after = after.Clone()
+	after.VolumeIdentities = identities
+	after.RemovingVolumes = slices.DeleteFunc(after.RemovingVolumes, func(name string) bool {
+		return after.VolumeIdentity(name).Found != n.VolumeIdentity(name).Found // the order was for another directory
+	})
+	return after, true
+}
+
+// reportedIdentities returns the identities of a node's volumes after a report. listed is sorted.
+func reportedIdentities(
+	v View, n *muster.Node, listed []string, directories []muster.VolumeDirectory,
+) (out []muster.VolumeIdentity) {
+	all := expectedIdentities(v, n)
+	for _, d := range directories {
+		o := all[d.Name]
+		if isTemporary(v, d.Name) || o.ID != d.ID && isSupersededID(v, n, d.Name, o.ID) {
+			o = muster.VolumeIdentity{}
+		}
+		o.ID = cmp.Or(o.ID, d.ID)
+		o.Found, o.Empty = d.ID, d.Empty
+		o.Used = o.Used || !d.Empty
+		o.HadFiles = o.ID == "" && (o.HadFiles || !d.Empty)
+		all[d.Name] = o
+	}
+	for name, o := range all {
+		o.Name = name
+		if _, exists := slices.BinarySearch(listed, name); !exists {
+			ordered := slices.Contains(n.RemovingVolumes, name) || isTemporary(v, name) || isSetAside(v, n.UID, name)
+			if ordered || !o.Used || isSupersededID(v, n, name, o.ID) {
+				continue
+			}
+			o.Found, o.Empty = "", false
+		}
+		out = append(out, o)
+	}
+	slices.SortFunc(out, compareIdentities)
+	return out
+}
+
+func compareIdentities(a, b muster.VolumeIdentity) int { return strings.Compare(a.Name, b.Name) }
+
+// expectedIdentities returns the stored identities of a node by name. It adds the volumes from before the node had
+// ids, because their disk may be missing at the very first report.
+func expectedIdentities(v View, n *muster.Node) map[string]muster.VolumeIdentity {
+	all := map[string]muster.VolumeIdentity{}
+	for _, name := range n.Volumes {
+		all[name] = muster.VolumeIdentity{Used: true}
+	}
+	for i := range v.InstancesOn(n.UID) {
+		if len(i.Volumes) == 0 || !ran(i) || endsWith(v, i.ID) {
+			continue
+		}
+		for _, name := range volumeNames(i.Volumes) {
+			all[name] = muster.VolumeIdentity{Used: true}
+		}
+	}
+	for _, o := range n.VolumeIdentities {
+		all[o.Name] = o
+	}
+	return all
+}
+
+// writeNodeVolumes writes a node whose volumes may have changed, and records it as the home of its replicas' volumes.
+// That happens in the same commit, so no replica writes to a volume of which the server could lose track.
+func writeNodeVolumes(v View, w *Writes, n *muster.Node, reason string) {
+	before := cmp.Or(v.NodeByUID(n.UID), &muster.Node{})
+	if slices.Equal(before.VolumeIdentities, n.VolumeIdentities) {
+		w.Node(n, reason)
+	} else {
+		w.AssignNode(n, reason)
+	}
+	for _, name := range n.Volumes {
+		if before.VolumeIdentity(name) == n.VolumeIdentity(name) && slices.Contains(before.Volumes, name) {
+			continue
+		}
+		w.Then(func(v View, w *Writes) error {
+			changeRecord(v, w, name, "its node has reported it", func(o *muster.VolumeRecord) {
+				for i := range volumeUsers(v, n.UID, name) {
+					if a := appOf(v, i); a != nil && !isAbandoned(v, i) && holds(v, n, name) {
+						o.Owner = cmp.Or(o.Owner, ownerOf(v, name), pathOf(a))
+						updateHome(v, o)
+					}
+				}
+				if o.Home != "" {
+					updateHome(v, o)
+				}
+			})
+			return nil
+		})
+	}
+}
+
+// updateHome sets the node and the id in the record of a volume, which must be a copy.
+func updateHome(v View, o *muster.VolumeRecord) {
+	if restoreOf(v, o.Name) != nil {
+		return
+	}
+	home := v.NodeByUID(o.Home)
+	if !holds(v, home, o.Name) || home.Status == muster.Removed || home.Forgotten {
+		nodes := trueHolders(v, o.Name)
+		if len(nodes) == 0 {
+			return
+		}
+		home = nodes[0]
+	}
+	o.Home = home.UID
+	o.VolumeID = cmp.Or(o.VolumeID, home.VolumeIdentity(o.Name).ID)
+}
+
+// setIdentity replaces the identity of a volume on a node that has ids. The zero identity forgets a missing volume.
+func setIdentity(w *Writes, uid muster.NodeUID, o muster.VolumeIdentity, reason string) {
+	w.Then(func(v View, w *Writes) error {
+		n := v.NodeByUID(uid)
+		if n == nil || !hasVolumeIDs(n) || n.VolumeIdentity(o.Name) == o {
+			return nil
+		}
+		n = n.Clone()
+		n.VolumeIdentities = slices.DeleteFunc(n.VolumeIdentities,
+			func(other muster.VolumeIdentity) bool { return other.Name == o.Name })
+		if o.Used || slices.Contains(n.Volumes, o.Name) {
+			n.VolumeIdentities = append(n.VolumeIdentities, o)
+			slices.SortFunc(n.VolumeIdentities, compareIdentities)
+		}
+		w.AssignNode(n, reason)
+		return nil
+	})
+}
+
+// foundIdentity returns the identity of whatever is in the place of a volume now.
+func foundIdentity(n *muster.Node, name string) muster.VolumeIdentity {
+	o := n.VolumeIdentity(name)
+	o.ID = o.Found
+	o.Used = slices.Contains(n.Volumes, name) && !o.Empty
+	o.HadFiles = o.Used && o.ID == ""
+	return o
+}
+
+// mayBeEmpty reports whether an empty directory can be a volume that has no id yet. Otherwise it is probably a mount
+// point without its disk.
+func mayBeEmpty(v View, o muster.VolumeIdentity) bool {
+	record := v.VolumeRecord(o.Name)
+	hasData := func(b muster.VolumeBackup) bool { return b.Size > 0 }
+	return !o.HadFiles && (!o.Used || record == nil || !slices.ContainsFunc(record.Backups, hasData))
+}
+
+// isSupersededID reports whether a restore or recovery has given up the copy with this id, unless n is the new home.
+func isSupersededID(v View, n *muster.Node, name, id string) bool {
+	o := v.VolumeRecord(name)
+	return o != nil && o.Home != n.UID && slices.Contains(o.Superseded, id)
+}
+
+// isSuperseded reports whether the directory on a node is a copy that has to be renamed.
+func isSuperseded(v View, n *muster.Node, name string) bool {
+	return isSetAside(v, n.UID, name) || isSupersededID(v, n, name, n.VolumeIdentity(name).Found)
+}
+
+// volumeAssignments returns what a node has to know about the volumes that it has, or that its instances mount.
+func volumeAssignments(v View, n *muster.Node, instances []*muster.Assignment) []*muster.VolumeAssignment {
+	out := []*muster.VolumeAssignment{}
+	if !hasVolumeIDs(n) {
+		return out
+	}
+	names := knownVolumes(n)
+	for _, i := range instances {
+		names = append(names, volumeNames(i.Volumes)...)
+	}
+	for _, name := range sorted(names) {
+		if o := n.VolumeIdentity(name); !isTemporary(v, name) {
+			out = append(out, &muster.VolumeAssignment{
+				Name:       name,
+				ID:         o.ID,
+				New:        !o.Used,
+				MayBeEmpty: mayBeEmpty(v, o),
+				Superseded: isSuperseded(v, n, name),
+			})
+		}
+	}
+	return out
+}
+
+// mustNotStart reports whether an instance could get an empty volume in place of one with data. An agent without ids
+// creates whatever is missing, and so does any agent for a replica whose volumes a recovery has given up.
+func mustNotStart(v View, n *muster.Node, i *muster.Instance) bool {
+	return slices.ContainsFunc(volumeNames(i.Volumes), func(name string) bool {
+		o := v.VolumeRecord(name)
+		unguarded := !hasVolumeIDs(n) && o != nil && o.Home == n.UID
+		return !slices.Contains(n.Volumes, name) && (unguarded || isAbandoned(v, i))
+	})
+}

@@ -297,9 +297,13 @@ export type DeployAppInput = {
   reset?: InputMaybe<Array<Scalars['String']['input']>>;
   replace?: InputMaybe<Scalars['Boolean']['input']>;
   requestId?: InputMaybe<Scalars['String']['input']>;
+  temporaryVolumes?: InputMaybe<Array<Scalars['String']['input']>>;
+  acknowledge?: InputMaybe<Array<Scalars['String']['input']>>;
 };
 
 export type PlacementAction = 'KEEP' | 'START' | 'REPLACE' | 'STOP_FIRST' | 'REMOVE' | 'WAIT';
+
+export type VolumeUse = 'KEPT' | 'NEW' | 'SHARED' | 'LEFT_BEHIND' | 'TEMPORARY';
 
 export type ScaleAppInput = {
   id: Scalars['ID']['input'];
@@ -394,11 +398,27 @@ export type VolumeMountInput = {
   hostPath?: InputMaybe<Scalars['String']['input']>;
   path: Scalars['String']['input'];
   readOnly?: InputMaybe<Scalars['Boolean']['input']>;
+  shared?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type RemoveVolumeInput = {
   name: Scalars['String']['input'];
   nodeId?: InputMaybe<Scalars['ID']['input']>;
+  force?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type AcceptVolumeInput = {
+  name: Scalars['String']['input'];
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+};
+
+export type VolumeStatus = 'PRESENT' | 'MISSING' | 'REPLACED';
+
+export type VolumeDirectoryInput = {
+  name: Scalars['String']['input'];
+  id: Scalars['String']['input'];
+  empty: Scalars['Boolean']['input'];
+  size?: InputMaybe<Scalars['Int64']['input']>;
 };
 
 export type HealthStatus = 'HEALTHY' | 'DEGRADED';
@@ -417,7 +437,9 @@ export type ConditionName =
   | 'SERVERS_AT_RISK'
   | 'DISK_LOW'
   | 'DISK_FAILED'
-  | 'INSECURE';
+  | 'INSECURE'
+  | 'VOLUME_BACKUP_SLOW'
+  | 'FILES_DAMAGED';
 
 export type ConditionStatus = 'HOLDS' | 'CLEAR';
 
@@ -444,6 +466,7 @@ export type RegisterNodeInput = {
   epoch?: InputMaybe<Scalars['String']['input']>;
   appliedRevision?: InputMaybe<Scalars['Int64']['input']>;
   instances?: InputMaybe<Array<InstanceReportInput>>;
+  volumeDirectories?: InputMaybe<Array<VolumeDirectoryInput>>;
 };
 
 export type HeartbeatInput = {
@@ -489,6 +512,7 @@ export type ReportInstancesInput = {
   features?: InputMaybe<Array<Scalars['String']['input']>>;
   instances: Array<InstanceReportInput>;
   volumeTasks?: InputMaybe<Array<VolumeTaskResultInput>>;
+  volumeDirectories?: InputMaybe<Array<VolumeDirectoryInput>>;
 };
 
 export type InstanceReportInput = {
@@ -704,6 +728,7 @@ export type RestoreVolumeInput = {
   backup?: InputMaybe<Scalars['String']['input']>;
   as?: InputMaybe<Scalars['String']['input']>;
   nodeId?: InputMaybe<Scalars['ID']['input']>;
+  alone?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
 export type VerifyVolumeBackupInput = {
@@ -745,6 +770,7 @@ export type VolumeBackupInput = {
   id: Scalars['String']['input'];
   at: Scalars['Time']['input'];
   size: Scalars['Int64']['input'];
+  volumeId?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type VolumeJobKind = 'BACKUP' | 'RESTORE' | 'VERIFY' | 'SCAN' | 'SET_ASIDE';
@@ -1328,6 +1354,10 @@ export type VolumesQuery = {
       node: {
         name: string;
         removing: boolean;
+        status: VolumeStatus;
+        owner: string;
+        apps: Array<string>;
+        size?: number | null;
         node?: { id: string } | null;
         instances: Array<{ id: string; name: string }>;
       };
@@ -1548,6 +1578,8 @@ export type PlanAppQuery = {
     creates: boolean;
     release: number;
     changes: Array<{ field: string; from: string; to: string }>;
+    volumes: Array<{ replica: string; path: string; volume: string; use: VolumeUse; sharedWith: Array<string> }>;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
     placements: Array<{ replica: string; action: PlacementAction; node: string; reason: string }>;
   } | null;
 };
@@ -1563,14 +1595,24 @@ export type ScaleAppMutationVariables = Exact<{
   replicas: Scalars['Int']['input'];
 }>;
 
-export type ScaleAppMutation = { scaleApp?: { revision: number } | null };
+export type ScaleAppMutation = {
+  scaleApp?: {
+    revision: number;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+  } | null;
+};
 
 export type RollbackAppMutationVariables = Exact<{
   id: Scalars['ID']['input'];
   release: Scalars['Int']['input'];
 }>;
 
-export type RollbackAppMutation = { rollbackApp?: { revision: number } | null };
+export type RollbackAppMutation = {
+  rollbackApp?: {
+    revision: number;
+    warnings: Array<{ code: string; message: string; avoid: string; acknowledge: string }>;
+  } | null;
+};
 
 export type LaunchInstanceMutationVariables = Exact<{
   input: LaunchInstanceInput;
@@ -1583,6 +1625,13 @@ export type RemoveNodeMutationVariables = Exact<{
 }>;
 
 export type RemoveNodeMutation = { removeNode?: { revision: number } | null };
+
+export type AcceptVolumeMutationVariables = Exact<{
+  name: Scalars['String']['input'];
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+}>;
+
+export type AcceptVolumeMutation = { acceptVolume?: { revision: number } | null };
 
 export type BackUpVolumeMutationVariables = Exact<{
   name: Scalars['String']['input'];
@@ -1793,8 +1842,8 @@ export const ServicePage: Operation<ServicePageQuery, ServicePageQueryVariables>
   role: 'VIEWER',
 };
 export const Volumes: Operation<VolumesQuery, VolumesQueryVariables> = {
-  text: 'query Volumes($after: String) {\n  volumes(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        removing\n        node {\n          id\n        }\n        instances {\n          id\n          name\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
-  past: 'query Volumes($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumes(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          removing\n          node {\n            id\n          }\n          instances {\n            id\n            name\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
+  text: 'query Volumes($after: String) {\n  volumes(first: 100, after: $after) {\n    edges {\n      node {\n        name\n        removing\n        status\n        owner\n        apps\n        size\n        node {\n          id\n        }\n        instances {\n          id\n          name\n        }\n      }\n    }\n    pageInfo {\n      hasNextPage\n      endCursor\n    }\n  }\n}',
+  past: 'query Volumes($at: Time!, $after: String) {\n  stateAt(time: $at) {\n    volumes(first: 100, after: $after) {\n      edges {\n        node {\n          name\n          removing\n          status\n          owner\n          apps\n          size\n          node {\n            id\n          }\n          instances {\n            id\n            name\n          }\n        }\n      }\n      pageInfo {\n        hasNextPage\n        endCursor\n      }\n    }\n  }\n}',
   role: 'VIEWER',
 };
 export const VolumeRecords: Operation<VolumeRecordsQuery, VolumeRecordsQueryVariables> = {
@@ -1858,7 +1907,7 @@ export const PlanDrain: Operation<PlanDrainQuery, PlanDrainQueryVariables> = {
   role: 'OPERATOR',
 };
 export const PlanApp: Operation<PlanAppQuery, PlanAppQueryVariables> = {
-  text: 'query PlanApp($input: DeployAppInput!) {\n  planApp(input: $input) {\n    creates\n    release\n    changes {\n      field\n      from\n      to\n    }\n    placements {\n      replica\n      action\n      node\n      reason\n    }\n  }\n}',
+  text: 'query PlanApp($input: DeployAppInput!) {\n  planApp(input: $input) {\n    creates\n    release\n    changes {\n      field\n      from\n      to\n    }\n    volumes {\n      replica\n      path\n      volume\n      use\n      sharedWith\n    }\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    placements {\n      replica\n      action\n      node\n      reason\n    }\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -1868,12 +1917,12 @@ export const DeployApp: Operation<DeployAppMutation, DeployAppMutationVariables>
   role: 'OPERATOR',
 };
 export const ScaleApp: Operation<ScaleAppMutation, ScaleAppMutationVariables> = {
-  text: 'mutation ScaleApp($id: ID!, $replicas: Int!) {\n  scaleApp(input: {id: $id, replicas: $replicas}) {\n    revision\n  }\n}',
+  text: 'mutation ScaleApp($id: ID!, $replicas: Int!) {\n  scaleApp(input: {id: $id, replicas: $replicas}) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
 export const RollbackApp: Operation<RollbackAppMutation, RollbackAppMutationVariables> = {
-  text: 'mutation RollbackApp($id: ID!, $release: Int!) {\n  rollbackApp(input: {id: $id, release: $release}) {\n    revision\n  }\n}',
+  text: 'mutation RollbackApp($id: ID!, $release: Int!) {\n  rollbackApp(input: {id: $id, release: $release}) {\n    warnings {\n      code\n      message\n      avoid\n      acknowledge\n    }\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };
@@ -1884,6 +1933,11 @@ export const LaunchInstance: Operation<LaunchInstanceMutation, LaunchInstanceMut
 };
 export const RemoveNode: Operation<RemoveNodeMutation, RemoveNodeMutationVariables> = {
   text: 'mutation RemoveNode($id: ID!) {\n  removeNode(input: {id: $id, moveReplicas: true}) {\n    revision\n  }\n}',
+  past: null,
+  role: 'OPERATOR',
+};
+export const AcceptVolume: Operation<AcceptVolumeMutation, AcceptVolumeMutationVariables> = {
+  text: 'mutation AcceptVolume($name: String!, $nodeId: ID) {\n  acceptVolume(input: {name: $name, nodeId: $nodeId}) {\n    revision\n  }\n}',
   past: null,
   role: 'OPERATOR',
 };

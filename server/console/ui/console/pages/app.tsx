@@ -14,6 +14,7 @@ import { Meter, State } from '../parts/state';
 import { Table } from '../parts/table';
 import { Ago } from '../parts/time';
 import { Timeline } from '../parts/timeline';
+import { warningsDialog } from '../parts/warnings';
 import { Why } from '../parts/why';
 import { about, useQuery } from '../query';
 import { href } from '../route';
@@ -134,9 +135,13 @@ function Actions({ app }: { app: App }): ReactNode {
 
 function ScaleDialog({ app }: { app: App }): ReactNode {
   const { client, say } = useConsole();
-  const submit = async (form: FormData): Promise<undefined> => {
-    await client.run(api.ScaleApp, { id: app.id, replicas: numberOf(form, 'replicas') ?? app.replicas });
+  const submit = async (form: FormData): Promise<ReactNode> => {
+    const { scaleApp } = await client.run(api.ScaleApp, {
+      id: app.id,
+      replicas: numberOf(form, 'replicas') ?? app.replicas,
+    });
     say(`Scale ${app.why.name}: accepted.`);
+    return warningsDialog(`Scale ${app.why.name}`, scaleApp?.warnings);
   };
   return (
     <Ask title={`Scale ${app.why.name}`} submit="Scale" onSubmit={submit}>

@@ -22,7 +22,11 @@ interface Row {
 }
 
 export function DataPage(): ReactNode {
-  const volumes = usePages(api.Volumes, {}, { pick: (r) => r.volumes, concerns: ofKinds('NODE', 'INSTANCE') });
+  const volumes = usePages(
+    api.Volumes,
+    {},
+    { pick: (r) => r.volumes, concerns: ofKinds('NODE', 'INSTANCE', 'APP', 'VOLUME') },
+  );
   const records = usePages(
     api.VolumeRecords,
     {},
@@ -59,6 +63,24 @@ export function DataPage(): ReactNode {
         </>
       )}
     </Page>
+  );
+}
+
+function Users({ owner, apps, instances }: Volume): ReactNode {
+  return (
+    <>
+      {owner && !apps.includes(owner) && <div className="muted">Left behind by {owner}</div>}
+      {apps.map((app) => (
+        <div key={app}>
+          {app} {app === owner && <span className="muted">(owner)</span>}
+        </div>
+      ))}
+      {instances.map((i) => (
+        <div key={i.id}>
+          <Name kind="INSTANCE" id={i.id} name={i.name} />
+        </div>
+      ))}
+    </>
   );
 }
 
@@ -106,10 +128,22 @@ function Actions({ name, volume, record }: Row): ReactNode {
   const saved = record?.backups.length ?? 0;
   return (
     <div className="row">
-      {volume && !volume.removing && <Action label="Back up" op={api.BackUpVolume} variables={{ name }} {...of} />}
+      {volume?.status === 'REPLACED' && (
+        <Action
+          label="Accept"
+          op={api.AcceptVolume}
+          variables={{ name, nodeId: volume.node?.id }}
+          {...of}
+          command={`muster volume accept ${quoted(name)}`}
+          affects={`apps and backups use the directory on ${volume.node?.id} in place of the former data of ${name}. If its disk is just not mounted, mount it instead`}
+        />
+      )}
+      {volume?.status === 'PRESENT' && !volume.removing && (
+        <Action label="Back up" op={api.BackUpVolume} variables={{ name }} {...of} />
+      )}
       {saved > 0 && <Action label="Test" op={api.VerifyVolumeBackup} variables={{ name }} {...of} />}
       {record && saved > 0 && <Opens label="Restore" {...of} dialog={() => <RestoreDialog record={record} />} />}
-      {volume?.instances.length === 0 && !volume.removing && (
+      {volume?.instances.length === 0 && volume.apps.length === 0 && !volume.removing && (
         <Action
           label="Delete"
           op={api.RemoveVolume}
@@ -131,6 +165,8 @@ const columns: Column<Row>[] = [
       <>
         <bdi className="name">{r.name}</bdi>{' '}
         {r.volume?.removing && <State of={{ state: 'DELETING', severity: 'BUSY' }} />}
+        {r.volume && r.volume.status !== 'PRESENT' && <State of={{ state: r.volume.status, severity: 'CRITICAL' }} />}
+        {r.volume?.size != null && <div className="muted">{bytes(r.volume.size)}</div>}
       </>
     ),
   },
@@ -138,12 +174,7 @@ const columns: Column<Row>[] = [
   {
     title: 'Used by',
     wide: true,
-    cell: ({ volume }) =>
-      volume?.instances.map((i) => (
-        <div key={i.id}>
-          <Name kind="INSTANCE" id={i.id} name={i.name} />
-        </div>
-      )),
+    cell: ({ volume }) => volume && <Users {...volume} />,
   },
   { title: 'Last backup', cell: (r) => <LastBackup {...r} /> },
   { title: 'Last proven restore', long: true, cell: (r) => <LastRestore {...r} /> },

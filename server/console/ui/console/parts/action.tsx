@@ -5,6 +5,7 @@ import { useConsole, useMay } from '../context';
 import { sentence } from '../format';
 import { Code } from './copy';
 import { Ask } from './dialog';
+import { type Warning, warningsDialog } from './warnings';
 
 interface Offer {
   label: string;
@@ -43,9 +44,10 @@ export function RawAction({ mutation, variables, affects, command, ...offer }: A
   const { client, show, say } = useConsole();
   const [busy, setBusy] = useState(false);
   const title = offer.about ? `${offer.label} ${offer.about}` : offer.label;
-  const send = async (): Promise<undefined> => {
-    await client.send(mutation, variables);
+  const send = async (): Promise<ReactNode> => {
+    const payloads = await client.send<Record<string, { warnings?: Warning[] } | null>>(mutation, variables);
     say(`${title}: accepted.`);
+    return warningsDialog(title, Object.values(payloads)[0]?.warnings);
   };
   const click = (): void => {
     if (affects) {
@@ -58,6 +60,7 @@ export function RawAction({ mutation, variables, affects, command, ...offer }: A
     }
     setBusy(true);
     void send()
+      .then((dialog) => dialog && show(dialog))
       .catch((cause: unknown) => say(messageOf(cause), true))
       .finally(() => setBusy(false));
   };

@@ -6,6 +6,7 @@ import { hrefOf } from '../route';
 import { whilePulling } from './action';
 import { Ask, Field, numberOf, textOf } from './dialog';
 import { Table } from './table';
+import { Warnings } from './warnings';
 
 type App = NonNullable<AppPageQuery['app']>;
 type Plan = NonNullable<PlanAppQuery['planApp']>;
@@ -44,6 +45,23 @@ interface Planned {
   input: DeployAppInput;
 }
 
+function PlannedVolumes({ volumes }: Pick<Plan, 'volumes'>): ReactNode {
+  return (
+    <Table
+      label="volumes"
+      rows={volumes}
+      id={(v) => `${v.volume}:${v.path}`}
+      empty=""
+      columns={[
+        { title: 'Path', cell: (v) => <bdi>{v.path}</bdi> },
+        { title: 'Volume', cell: (v) => <bdi>{v.volume}</bdi> },
+        { title: 'Data', cell: (v) => (v.use === 'NEW' ? 'New and empty' : word(v.use)) },
+        { title: 'Also used by', long: true, cell: (v) => v.sharedWith.join(', ') },
+      ]}
+    />
+  );
+}
+
 function PlanView({ plan, input, isNew }: Planned & { isNew: boolean }): ReactNode {
   const inQuotes = Object.entries(input.env ?? {}).flatMap(([name, value]) =>
     /^(["']).*\1$/.test(value) ? [name] : [],
@@ -62,6 +80,8 @@ function PlanView({ plan, input, isNew }: Planned & { isNew: boolean }): ReactNo
           ))}
         </ul>
       )}
+      <Warnings warnings={plan.warnings} />
+      {plan.volumes.length > 0 && <PlannedVolumes volumes={plan.volumes} />}
       <Table
         label="placements"
         rows={plan.placements.slice(0, 20)}

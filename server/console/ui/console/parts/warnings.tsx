@@ -1,0 +1,26 @@
+import type { ReactNode } from 'react';
+import { sentence } from '../format';
+import type { PlanAppQuery } from '../operations';
+import { Ask } from './dialog';
+import { State } from './state';
+
+export type Warning = NonNullable<PlanAppQuery['planApp']>['warnings'][number];
+
+export function Warnings({ warnings }: { warnings: Warning[] }): ReactNode {
+  return warnings.map((w) => (
+    <p key={w.message}>
+      <State of={{ state: w.code, severity: 'WARNING' }} /> <bdi>{w.message}</bdi>. To avoid that, <bdi>{w.avoid}</bdi>.
+      If it is intended, <bdi>{w.acknowledge}</bdi>.
+    </p>
+  ));
+}
+
+// warningsDialog returns a dialog with the warnings of a change that was made, or nothing if there are none.
+export function warningsDialog(title: string, warnings: Warning[] = []): ReactNode {
+  if (warnings.length === 0) return undefined;
+  return (
+    <Ask key="warnings" title={sentence(`${title}: accepted, with warnings`)}>
+      <Warnings warnings={warnings} />
+    </Ask>
+  );
+}

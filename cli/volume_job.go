@@ -93,7 +93,11 @@ func pauseText(j *muster.VolumeJob) string {
 	if j.Paused == 0 {
 		return ""
 	}
-	return "; writers were paused for " + j.Paused.Round(100*time.Millisecond).String()
+	unit := 100 * time.Millisecond
+	if j.Paused < time.Second {
+		unit = time.Millisecond
+	}
+	return "; writers were paused for " + j.Paused.Round(unit).String()
 }
 
 // printKept names the volumes that a restore has replaced.

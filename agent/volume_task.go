@@ -32,12 +32,11 @@ type taskID struct {
 // features returns the features of this agent on its node.
 func (a *Agent) features() []string {
 	features := muster.Features()
-	if _, ok := a.o.Driver.(volumeHost); !ok {
-		return features
-	}
-	features = append(features, muster.FeatureVolumeIDs)
-	if restic.Installed() {
-		features = append(features, muster.FeatureRestic)
+	if _, ok := a.o.Driver.(volumeHost); ok {
+		features = append(features, muster.FeatureVolumeIDs)
+		if restic.Installed() {
+			features = append(features, muster.FeatureRestic)
+		}
 	}
 	if a.movedPort() != 0 {
 		features = append(features, agentport.Moved)

@@ -140,7 +140,7 @@ func (b *book) judgeStepLocked(row, before *muster.Change) {
 		legal = legal || muster.InstanceStatus(status).MayBecome(row.Instance.Status)
 	case muster.KindService:
 		legal = legal || muster.ServiceStatus(status).MayBecome(row.Service.Status)
-	case muster.KindRegistration, muster.KindApp, muster.KindRelease:
+	case muster.KindRegistration, muster.KindApp, muster.KindRelease, muster.KindImage, muster.KindVolume, muster.KindVolumeJob:
 		legal = true
 	case muster.KindCluster:
 		legal = status != row.Status

@@ -7,6 +7,10 @@
 // reproduces a run as far as Go's scheduler allows. The invariants (invariants_test.go, book_test.go) are checked
 // during the run and again after the faults have ended.
 //
+// TestVolumes gives the hosts real directories as volumes. Disks go missing and machines are installed again, while an
+// operator changes apps. Its rule is in ledger_test.go: an app runs on the data that it last wrote, unless a person was
+// told otherwise. Backups are not simulated.
+//
 // Runs are NOT identical byte for byte: goroutines that are due at the same instant run in any order. HTTP, GraphQL,
 // suspended processes and disks that lose acknowledged writes are not simulated.
 //

@@ -37,6 +37,8 @@ type node struct {
 	joins  time.Duration // after the cluster began
 	clumsy atomic.Bool   // the driver fails now and then
 	ports  *ports
+	// equip changes the options of each new agent; nil: none.
+	equip func(*agent.Options)
 
 	mu       sync.Mutex
 	addr     string
@@ -140,12 +142,16 @@ func (n *node) begin() *process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	p := &process{ended: make(chan struct{})}
-	a, err := agent.New(agent.Options{
+	options := agent.Options{
 		Driver: &machines{Fake: drivertest.NewFake(n.host), n: n, p: p}, Registry: &caller{n: n, p: p},
 		StateDir: filepath.Join(n.c.root, n.name), ID: muster.NodeID(n.name), BootID: n.bootIDLocked(),
 		CPUs: n.cpus, MemoryMB: n.memory, Labels: muster.Map{"zone": n.zone}, Listener: listener(n.addr), Random: n.jitter.share,
 		Logger: n.c.logger.With("on", n.name), Deploy: deploy.Options{Ports: n.ports},
-	})
+	}
+	if n.equip != nil {
+		n.equip(&options)
+	}
+	a, err := agent.New(options)
 	if err != nil {
 		panic(err)
 	}

@@ -23,6 +23,7 @@ func TestRestores(t *testing.T) {
 	first, seeds := flagged[int](flagFirst), flag.Lookup(flagSeeds).Value.(flag.Getter).Get().(int)
 	for seed := first; seed < first+5*seeds; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
 			p := &restores{t: t, dice: newDice(uint64(seed), "restores"), dir: filepath.Join(t.TempDir(), "data"), asked: map[string]bool{}, ids: map[string]string{}}
 			p.play()
 		})

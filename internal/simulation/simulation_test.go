@@ -12,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/test/load"
 )
 
 // The flags that say which seeds to run.
@@ -22,7 +23,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	flag.Int(flagSeeds, 8, "how many seeds TestSimulation runs")
+	flag.Int(flagSeeds, load.Size(2, 8), "how many seeds TestSimulation runs")
 	flag.Int(flagFirst, 1, "the first of them")
 	flag.Bool(flagLog, false, "tell the story of each seed, with what servers and agents log")
 	goleak.VerifyTestMain(m)

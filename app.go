@@ -220,7 +220,7 @@ type PlannedVolume struct {
 	SharedWith []string `json:"sharedWith"`
 }
 
-// VolumeUse is what a change of an app does with a volume.
+// VolumeUse is the effect of an app's change on a volume.
 type VolumeUse string
 
 // The uses of a volume.

@@ -29,7 +29,7 @@ type VolumeDirectory struct {
 	Size  *int64 `json:"size,omitempty"` // disk usage in bytes; nil: not measured yet
 }
 
-// VolumeIdentity is what the server knows of a volume on a node whose agent has FeatureVolumeIDs.
+// VolumeIdentity is the server's record of a volume on a node whose agent has FeatureVolumeIDs.
 type VolumeIdentity struct {
 	Name string `json:"name"`
 	// ID is the id that the directory must have; empty until the node reports the first one.

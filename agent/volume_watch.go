@@ -18,14 +18,14 @@ const (
 	volumePatience = 2 * time.Second
 )
 
-// volumeState is what the agent knows of the directories of volumes.
+// volumeState has the agent's knowledge of the directories of volumes.
 type volumeState struct {
 	changes sync.Mutex // held while a directory is created, marked or renamed
 	stuck   sync.Map   // the paths of the directories that do not answer
 	sizes   sync.Map   // the volumeSize by name
 }
 
-// readDirectories describes the directories of volumes. It leaves out those that cannot be read.
+// readDirectories describes the directories of volumes. It leaves out unreadable directories.
 func (a *Agent) readDirectories(names []string) (found []muster.VolumeDirectory) {
 	host, ok := a.o.Driver.(volumeHost)
 	if !ok || len(names) == 0 {

@@ -70,7 +70,8 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 		"never run a replica beside its replacement; without a volume, it stops when its node loses the server")
 	f.BoolVar(&d.onePerNode, "one-per-node", false, "let replicas wait rather than put two on a node")
 	f.StringArrayVar(&d.temporary, "temporary-volume", nil,
-		"`PATH` of an image's VOLUME whose files may end with each replica, or none; may be repeated; /tmp for a new app")
+		"`PATH` of an image's VOLUME whose files may end with each replica, or none; may be repeated; "+
+			"/tmp for a new app")
 	f.StringSliceVar(&d.acknowledge, "acknowledge", nil, "`CODE` of a warning to omit; may be repeated")
 	d.backup.declare(f)
 	f.StringSliceVar(&d.removeEnv, "remove-env", nil, "`NAME` of a variable to remove; may be repeated")

@@ -170,7 +170,8 @@ func volumeMounts(list []string) ([]muster.VolumeMount, error) {
 		mode = strings.Join(options, ",")
 		if source == "" || inside == "" || hasMode && len(options) > 0 && mode != "ro" && mode != "rw" {
 			return nil, usageError(
-				"--volume %s is not NAME:/PATH or /HOST/PATH:/PATH, optionally followed by :ro or :shared", quote(entry))
+				"--volume %s is not NAME:/PATH or /HOST/PATH:/PATH, optionally followed by :ro or :shared",
+				quote(entry))
 		}
 		m := muster.VolumeMount{Path: inside, ReadOnly: mode == "ro", Shared: shared}
 		if path.IsAbs(source) {

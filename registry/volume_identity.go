@@ -89,6 +89,13 @@ func expectedIdentities(v View, n *muster.Node) map[string]muster.VolumeIdentity
 			all[name] = muster.VolumeIdentity{Used: true}
 		}
 	}
+	if v.Allocation(n.UID).ReportSequence == 0 || !hasVolumeIDs(cmp.Or(v.NodeByUID(n.UID), n)) { // the first report
+		for o := range v.VolumeRecords() { // an older server has dropped the names of missing volumes
+			if o.Home == n.UID && restoreOf(v, o.Name) == nil {
+				all[o.Name] = muster.VolumeIdentity{Used: true}
+			}
+		}
+	}
 	for _, o := range n.VolumeIdentities {
 		all[o.Name] = o
 	}

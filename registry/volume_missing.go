@@ -44,7 +44,7 @@ func isSpareDirectory(v View, n *muster.Node, name string) bool {
 	return here.Empty && !here.Used && o != nil && o.Home != "" && o.Home != n.UID
 }
 
-// trueHolders returns the holders of a volume without those that have another volume of its name.
+// trueHolders returns the holders of a volume except for nodes with another volume of its name.
 func trueHolders(v View, name string) []*muster.Node {
 	return slices.DeleteFunc(holders(v, name), func(n *muster.Node) bool { return isOtherVolume(v, n, name) })
 }

@@ -66,7 +66,8 @@ func changeRecord(v View, w *Writes, name, reason string, change func(*muster.Vo
 	change(next)
 	switch {
 	case reflect.DeepEqual(before, next):
-	case next.Home != "" || next.App != "" || next.Every > 0 || len(next.Backups)+len(next.Kept)+len(next.Superseded) > 0:
+	case next.Home != "" || next.App != "" || next.Every > 0,
+		len(next.Backups)+len(next.Kept)+len(next.Superseded) > 0:
 		w.VolumeRecord(next, reason)
 	case before != blank:
 		w.ForgetVolumeRecord(before, reason)
@@ -198,7 +199,7 @@ func whereLost(v View, name string) string {
 	case n == nil:
 		return "was on a node that is gone"
 	case n.Live():
-		return "has disappeared from node " + string(n.ID)
+		return "has disappeared from node " + string(n.ID) + ": check that its disk is mounted"
 	default:
 		return "was on node " + string(n.ID) + ", which has left the cluster"
 	}

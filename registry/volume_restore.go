@@ -174,7 +174,7 @@ func adoptRestored(v View, w *Writes, j *muster.VolumeJob) (failure string) {
 		identity := foundIdentity(n, o.As)
 		if record := v.VolumeRecord(o.As); record != nil && isOtherVolume(v, n, o.As) {
 			identity.ID, identity.Used = record.VolumeID, true
-			failure = "the restored volume " + o.As + " has disappeared from its node: check its disk, and restore again"
+			failure = "the restored volume " + o.As + " is gone from its node: check its disk, and restore again"
 		}
 		setIdentity(w, n.UID, identity, "its volume "+o.As+" was restored")
 	}

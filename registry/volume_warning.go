@@ -110,7 +110,7 @@ func (c *volumeReview) warnOfLeaving(old replicaMount) {
 	})
 }
 
-// warnOfHiding warns of a new mount inside of one that stays.
+// warnOfHiding warns of a new mount inside of a mount that stays.
 func (c *volumeReview) warnOfHiding(m replicaMount) {
 	if m.number > 1 {
 		return
@@ -143,7 +143,7 @@ func (c *volumeReview) warnOfPredecessor() {
 	if fresh := c.volumes[k]; len(left) > 0 {
 		c.warn(muster.Warning{
 			Code: muster.WarnVolumeLeftBehind,
-			Message: fmt.Sprintf("%s is in the new, empty volume %s; the data of an earlier app %s is left behind in %s",
+			Message: fmt.Sprintf("%s is in the new, empty volume %s; the data of an earlier app %s stays in %s",
 				fresh.Path, fresh.Volume, pathOf(c.app), strings.Join(left, ", ")),
 			Avoid: fmt.Sprintf("run muster deploy %s with --volume %s:PATH", pathOf(c.app), left[0]),
 		})
@@ -173,7 +173,8 @@ func (c *volumeReview) warnOfMigration() {
 func (c *volumeReview) warnOfTmp() {
 	without := c.release.Clone()
 	without.TemporaryVolumes = []string{"/tmp"}
-	if c.release.Settings.TemporaryVolumes != nil || !c.release.KeepsData() || without.KeepsData() || without.Exclusive {
+	chosen := c.release.Settings.TemporaryVolumes != nil
+	if chosen || !c.release.KeepsData() || without.KeepsData() || without.Exclusive {
 		return
 	}
 	c.warn(muster.Warning{

@@ -83,6 +83,19 @@ func TestVolume_WaitsForItsDisk(t *testing.T) {
 	}
 }
 
+func TestVolume_ThatWentMissingBeforeTheUpgradeRaisesTheCondition(t *testing.T) {
+	withFiles(t, useOldServer, func(d *depot, s *storage) {
+		s.whileOff(func() { s.unmount("") })
+		pass(time.Minute)
+		upgrade(s)
+		s.crash(false, time.Second)
+		pass(30 * time.Second)
+		d.wantCondition(s, true)
+		s.mount()
+		d.wantStarts(2)
+	})
+}
+
 func TestVolume_GetsAnIDAndAnOwnerWithoutARestart(t *testing.T) {
 	withFiles(t, useOldAgent, func(d *depot, s *storage) {
 		upgrade(s)

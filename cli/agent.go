@@ -65,7 +65,6 @@ func (a *app) agentCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "agent", Short: "Run the agent of this machine", Long: agentLong, Args: exactly(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			flags.hideToken()
 			flags.listenGiven = c.Flags().Changed("listen")
 			log, err := logs.open(a.std.Err)
 			if err != nil {

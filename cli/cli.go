@@ -48,7 +48,7 @@ type app struct {
 func Main(ctx context.Context, args []string, std Std) int {
 	a := &app{std: std, format: formatTable}
 	root := a.root()
-	root.SetArgs(spellForServer(args))
+	root.SetArgs(spellForServer(hideSecretArguments(args)))
 	command, err := root.ExecuteContextC(ctx)
 	err = a.explain(err)
 	if status, ok := errors.AsType[exitStatus](err); ok {

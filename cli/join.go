@@ -5,9 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
-	"os"
 	"strings"
-	"unsafe"
 
 	"github.com/spf13/cobra"
 
@@ -83,22 +81,4 @@ func (f *agentFlags) enrol(ctx context.Context, log *slog.Logger) (err error) {
 		StateDir: f.stateDir, Join: join, ID: muster.NodeID(f.id), UserAgent: agentName(), Logger: log, Waiting: f.waiting,
 	})
 	return err
-}
-
-// hideToken removes the token from the command line that other users can see.
-func (f *agentFlags) hideToken() {
-	if f.join != "" {
-		f.join = strings.Clone(f.join)
-		hideArgument(f.join)
-	}
-}
-
-// hideArgument overwrites a text in this process's argument memory, which every user on this machine can read.
-func hideArgument(text string) {
-	for _, argument := range os.Args {
-		if at := strings.Index(argument, text); at >= 0 {
-			// Go's argument strings share the kernel's writable memory.
-			clear(unsafe.Slice(unsafe.StringData(argument), len(argument))[at : at+len(text)])
-		}
-	}
 }

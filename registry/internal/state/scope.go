@@ -51,23 +51,26 @@ func (s Scope) SeesInstance(v View, i *muster.Instance) bool {
 	return s.SeesNode(v.NodeByUID(on))
 }
 
-// SeesChange reports whether the changed object is in the scope. Internal changes are in no scope.
+// SeesChange reports whether the changed object is in the scope. Internal changes are in no scope. A key with a
+// scope sees only the kinds that are listed here.
 func (s Scope) SeesChange(v View, c *muster.Change) bool {
 	switch {
 	case c.Internal(), s.blind:
 		return false
 	case s.All():
 		return true
-	case c.App != nil, c.Release != nil:
-		return false
-	case c.Node != nil:
-		return s.SeesNode(c.Node)
-	case c.Instance != nil:
-		return s.SeesInstance(v, c.Instance)
-	case c.Service != nil:
-		return s.SeesInstance(v, v.AnyInstance(c.Service.InstanceID))
 	}
-	return true
+	switch c.Kind {
+	case muster.KindNode:
+		return s.SeesNode(c.Node)
+	case muster.KindInstance:
+		return s.SeesInstance(v, c.Instance)
+	case muster.KindService:
+		return c.Service != nil && s.SeesInstance(v, v.AnyInstance(c.Service.InstanceID))
+	case muster.KindCluster, muster.KindImage, muster.KindRegistration:
+		return true
+	}
+	return false
 }
 
 // seen drops the instances outside of the scope.

@@ -53,7 +53,7 @@ func (f *finder) observe(i *muster.Instance, m *muster.InstanceReportInput) {
 		}
 		s = f.caughtUp(s, m, &m.Services[k])
 		if runs {
-			f.r.observeService(f.w, s, &m.Services[k])
+			f.r.observeService(f.w, i, s, &m.Services[k])
 		}
 	}
 }
@@ -89,17 +89,15 @@ func (r *Registry) endServices(v View, w *Writes, i *muster.Instance, gone func(
 }
 
 // observeService updates a service from the report about its present generation.
-func (r *Registry) observeService(w *Writes, s *muster.Service, m *muster.ServiceReportInput) {
+func (r *Registry) observeService(w *Writes, i *muster.Instance, s *muster.Service, m *muster.ServiceReportInput) {
 	if m.Generation != s.Generation || !observable(m.Status) {
 		return // the agent has not applied the desired state yet, or has not noticed that the instance runs
 	}
-	r.outputs.keep(s.ID, m.Checks)
+	r.outputs.keep(s.ID, m.Checks, i.Env, s.Env)
 	next := s.Clone()
 	now := state.Stamp(r.opts.Now())
-	next.Status, next.StatusReason = m.Status, m.Reason
-	if s.Replica != nil { // the reason can quote the log
-		next.StatusReason = muster.Printable(hideValues(m.Reason, s.Env), muster.MaxReasonBytes)
-	}
+	next.Status = m.Status
+	next.StatusReason = muster.Printable(hideValues(m.Reason, i.Env, s.Env), muster.MaxReasonBytes) // it quotes the log
 	if s.Desired == muster.WantStopped && m.Status != muster.ServiceStopped && m.Status != muster.ServiceFailed {
 		next.Status = muster.ServiceStopping
 	} else if s.Desired == muster.WantStopped {
@@ -202,7 +200,12 @@ type outputs struct {
 	bad map[muster.ServiceID][]muster.CheckResult
 }
 
-func (o *outputs) keep(id muster.ServiceID, results []muster.CheckResult) {
+// keep stores the results of a service's checks, without the values of its variables.
+func (o *outputs) keep(id muster.ServiceID, results []muster.CheckResult, envs ...muster.Map) {
+	results = slices.Clone(results)
+	for k := range results {
+		results[k].Output = muster.Storable(hideValues(results[k].Output, envs...), muster.MaxOutputBytes)
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.of == nil {

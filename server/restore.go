@@ -14,6 +14,7 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/quorum"
 	"github.com/muster-cloud/muster/internal/replace"
 	"github.com/muster-cloud/muster/registry/store"
 )
@@ -84,6 +85,12 @@ func clearRestore(dir string) error {
 	}
 	if len(names) == 0 {
 		return nil
+	}
+	if slices.Contains(names, quorum.Dir) {
+		return muster.Errorf(muster.Conflict, "the data directory %s is not empty: it belongs to one of several "+
+			"servers, and a restore beside the others would be a second cluster. To repair this server, remove it "+
+			"with muster server remove, empty the directory, and join again. To go back to the backup, stop all "+
+			"servers and move all their data directories away first", dir)
 	}
 	return muster.Errorf(muster.Conflict,
 		"the data directory %s is not empty: it has %s; move its content away first, and keep it until the restored server runs: mkdir %s.old && mv %s/* %s.old/",

@@ -102,9 +102,9 @@ func (s *Store) checkRemains() error {
 			}
 		}
 		return muster.Errorf(muster.Conflict,
-			"the database %s is missing or empty, but %s is there, so this directory had one: restore a backup (muster backup restore), "+
-				"put the whole muster.db back, or move the directory away to start with an empty registry: mv %s %s",
-			s.path(), path, shellWord(s.o.Dir), shellWord(s.o.Dir+".old"))
+			"the database %s is missing or empty, but %s is there, so this directory had one: %s", s.path(), path,
+			s.remedyForLoss("restore a backup (muster backup restore), put the whole muster.db back, or move the "+
+				"directory away to start with an empty registry: mv "+shellWord(s.o.Dir)+" "+shellWord(s.o.Dir+".old")))
 	}
 	return nil
 }

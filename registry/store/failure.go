@@ -47,7 +47,7 @@ func (s *Store) transient(err error) string {
 	case sqlite3.ErrBusy, sqlite3.ErrLocked, sqlite3.ErrProtocol:
 		return "another process holds the database " + s.path() + "; end it and try again"
 	case sqlite3.ErrCorrupt, sqlite3.ErrNotADB:
-		return "the database " + s.path() + " is damaged; stop the server and restore a backup"
+		return "the database " + s.path() + " is damaged; " + s.remedyForLoss("stop the server and restore a backup")
 	case sqlite3.ErrReadonly, sqlite3.ErrPerm, sqlite3.ErrCantOpen:
 		return "the database " + s.path() + " cannot be written: its disk became read-only (see the kernel's log), or its permissions changed; repair that and try again"
 	case sqlite3.ErrIoErr:

@@ -51,7 +51,8 @@ func (s *Store) inspect(ctx context.Context, known int64) error {
 		return s.checkRemains()
 	case found.application != applicationID:
 		return muster.Errorf(muster.Conflict,
-			"%s is a database of another program: move it away, or give another --data-dir", s.path())
+			"%s is a database of another program: %s", s.path(),
+			s.remedyForLoss("move it away, or give another --data-dir"))
 	case found.version > known:
 		return muster.Errorf(muster.Conflict,
 			"%s has schema version %d and this muster knows versions up to %d: upgrade muster, or give another --data-dir",
@@ -96,8 +97,8 @@ func (s *Store) noOrphan() error {
 	}
 	wal := s.path() + walSuffix
 	return muster.Errorf(muster.Conflict,
-		"%s is there without its database %s: put the database back beside it, or move the whole directory away to start with an empty registry",
-		wal, s.path())
+		"%s is there without its database %s: %s", wal, s.path(), s.remedyForLoss(
+			"put the database back beside it, or move the whole directory away to start with an empty registry"))
 }
 
 // hasWAL reports whether there is a write-ahead log that is not empty.
@@ -135,7 +136,20 @@ func look(ctx context.Context, db *sql.DB) (finding, error) {
 
 func (s *Store) damaged(err error) error {
 	return muster.Errorf(muster.Conflict,
-		"%s is damaged or not a database: %w; restore a backup, or move the whole directory away to start with an empty registry", s.path(), err)
+		"%s is damaged or not a database: %w; %s", s.path(), err,
+		s.remedyForLoss("restore a backup, or move the whole directory away to start with an empty registry"))
+}
+
+// remedyForLoss returns what to do about a database that is damaged or lost. alone is the remedy for a single server.
+// Beside other servers, that one would found a second cluster.
+func (s *Store) remedyForLoss(alone string) string {
+	if !s.o.Replica && s.Applied() == 0 {
+		return alone
+	}
+	return "this server is one of several, and the others have the data. Stop it, remove it with muster server " +
+		"remove, empty " + shellWord(s.o.Dir) + ", and start it with --join-server and a token from muster token " +
+		"create --server. If the others have no leader, run muster server recover on one of them instead of the " +
+		"removal. Use a backup only if no other server is left: beside them it would be a second cluster"
 }
 
 // unusable returns the error for a database that cannot be opened, with the next step.

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -38,7 +37,7 @@ func (s *Session) Snapshots(ctx context.Context, volume string, now time.Time) (
 		Time time.Time
 		Tags []string
 	}
-	if err := json.Unmarshal(out.Bytes(), &all); err != nil {
+	if err := decodeResult(out.Bytes(), &all); err != nil {
 		return l, fmt.Errorf("read restic's list of snapshots: %w", err)
 	}
 	l.With = map[string][]string{}

@@ -3,12 +3,14 @@ package restic
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -97,6 +99,17 @@ func confine(volume string) error {
 		return &os.PathError{Op: "mount", Path: volume, Err: err}
 	}
 	return nil
+}
+
+// decodeResult decodes the last line of restic's output that is JSON. Some versions print their progress around it.
+func decodeResult(output []byte, result any) error {
+	all := bytes.FieldsFunc(output, func(r rune) bool { return r == '\n' || r == '\r' })
+	for _, line := range slices.Backward(all) {
+		if json.Valid(line) {
+			return json.Unmarshal(line, result)
+		}
+	}
+	return fmt.Errorf("restic has printed no JSON, but %.200q", output)
 }
 
 // lines passes each line that is written to it to a function, without the part beyond 64 KiB.

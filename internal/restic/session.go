@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -33,8 +34,13 @@ type Session struct {
 	cache     string // directory
 	server    *http.Server
 	serving   sync.WaitGroup
+	// littered has the volumes whose repositories may have unused data.
+	littered map[string]bool
+	// pruned has the volumes in whose repositories new files may have the data of older snapshots.
+	pruned map[string]bool
 
 	mu      sync.Mutex
+	added   map[string]*additions   // by volume
 	failure error                   // of the last request; nil if it succeeded
 	since   time.Time               // of the first failure in a row
 	abort   context.CancelCauseFunc // ends the restic that runs; nil: none does
@@ -52,7 +58,15 @@ func Open(transport Transport, job, key string) (*Session, error) {
 		return nil, errors.Join(err, listener.Close())
 	}
 	secret := "/" + rand.Text()
-	s := &Session{transport: transport, job: job, key: key, cache: cache}
+	s := &Session{
+		transport: transport,
+		job:       job,
+		key:       key,
+		cache:     cache,
+		littered:  map[string]bool{},
+		pruned:    map[string]bool{},
+		added:     map[string]*additions{},
+	}
 	s.url = "http://" + listener.Addr().String() + secret
 	s.server = &http.Server{Handler: http.StripPrefix(secret+"/", s), ReadHeaderTimeout: time.Minute}
 	s.serving.Go(func() { _ = s.server.Serve(listener) })
@@ -82,7 +96,13 @@ func (s *Session) Close() {
 
 // ServeHTTP forwards a request of restic. It ends restic when retries are useless, which restic would try for minutes.
 func (s *Session) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	done := s.noteAddition(r)
+	isLock := path.Base(path.Dir(r.URL.Path)) == "locks"
 	response, err := s.send(r)
+	done(err)
+	if isLock && isFull(err) {
+		return // restic frees no space without a lock, and the server keeps other jobs out anyway
+	}
 	s.mu.Lock()
 	if err != nil && r.Context().Err() == nil {
 		if s.failure == nil {
@@ -109,7 +129,10 @@ func (s *Session) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // refusal is a failure that a retry does not change.
-type refusal struct{ error }
+type refusal struct {
+	error
+	status int
+}
 
 // send returns a response that has succeeded or found nothing, or else the server's reason.
 func (s *Session) send(r *http.Request) (*http.Response, error) {
@@ -128,15 +151,15 @@ func (s *Session) send(r *http.Request) (*http.Response, error) {
 		err = errors.New(body.Errors[0].Message)
 	}
 	if status < 500 && status != http.StatusTooManyRequests || status == http.StatusInsufficientStorage {
-		err = refusal{err}
+		err = refusal{err, status}
 	}
 	return nil, err
 }
 
 // ask sends a request without a body, with retries, and returns the response's body; nil if nothing was found.
-func (s *Session) ask(ctx context.Context, method string, path ...string) ([]byte, error) {
+func (s *Session) ask(ctx context.Context, method string, parts ...string) ([]byte, error) {
 	for began := time.Now(); ; {
-		request, err := http.NewRequestWithContext(ctx, method, strings.Join(path, "/"), nil)
+		request, err := http.NewRequestWithContext(ctx, method, strings.Join(parts, "/"), nil)
 		if err != nil {
 			return nil, err
 		}

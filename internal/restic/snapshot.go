@@ -44,6 +44,11 @@ func (s *Session) Prepare(ctx context.Context, volume string) error {
 		}
 		return s.run(ctx, run{volume: volume, args: []string{"init"}})
 	}
+	locks, err := s.names(ctx, volume, "locks")
+	if err != nil || len(locks) == 0 {
+		return err
+	}
+	s.littered[volume] = true
 	return s.clear(ctx, volume, "locks")
 }
 
@@ -76,6 +81,8 @@ type Source struct {
 	Draft  bool     // it is never restored, and only makes the next snapshot fast
 	Parent string   // id of a snapshot whose unchanged files are not read again; empty: the newest
 	With   []string // the other volumes that are backed up at the same moment
+	// IgnoreInodes takes a file for unchanged if it has the size and the time of modification that it has in Parent.
+	IgnoreInodes bool
 }
 
 // Backup makes a snapshot of a volume.
@@ -88,6 +95,9 @@ func (s *Session) Backup(ctx context.Context, from Source) (b muster.VolumeBacku
 	args := []string{"backup", "--json", "--host", "muster", "--tag", tag, "--time", b.At.Format(time.DateTime)}
 	if from.Parent != "" {
 		args = append(args, "--parent", from.Parent)
+	}
+	if from.IgnoreInodes {
+		args = append(args, "--ignore-inode", "--ignore-ctime")
 	}
 	for _, other := range from.With {
 		args = append(args, "--tag", tagWith+other)
@@ -103,6 +113,9 @@ func (s *Session) Backup(ctx context.Context, from Source) (b muster.VolumeBacku
 	}}
 	args = append(args, "--", from.Volume)
 	err = s.run(ctx, run{volume: from.Volume, args: args, dir: from.Dir, live: from.Live, out: out})
+	if err != nil {
+		s.littered[from.Volume] = true
+	}
 	if from.Draft && b.ID != "" {
 		return b, nil // the next snapshot reads what it lacks
 	} else if err != nil && b.ID != "" { // it lacks files
@@ -111,14 +124,6 @@ func (s *Session) Backup(ctx context.Context, from Source) (b muster.VolumeBacku
 		err = errors.New("restic has not named the snapshot that it made")
 	}
 	return b, err
-}
-
-// Forget deletes snapshots, and the data that only they needed.
-func (s *Session) Forget(ctx context.Context, volume string, ids []string) error {
-	if err := s.clear(ctx, volume, "locks"); err != nil {
-		return err
-	}
-	return s.run(ctx, run{volume: volume, args: append([]string{"forget", "--prune", "--quiet"}, ids...)})
 }
 
 // spareRoom is the space that a restore leaves free on the disk, in bytes.
@@ -135,7 +140,7 @@ func (s *Session) Restore(ctx context.Context, volume, id, target string) (size 
 	var stats struct {
 		Size int64 `json:"total_size"`
 	}
-	if err := json.Unmarshal(out.Bytes(), &stats); err != nil {
+	if err := decodeResult(out.Bytes(), &stats); err != nil {
 		return 0, fmt.Errorf("read the size of backup %s: %w", id, err)
 	}
 	var disk unix.Statfs_t

@@ -87,11 +87,12 @@ func (r *Registry) conditions(v View) []*muster.Condition {
 		}
 	}
 	out = append(out, volumeConditions(v, r.opts.Now())...)
-	if c := r.serversCondition(); c != nil {
-		out = append(out, c)
-	}
-	if c := r.disk.condition(); c != nil {
-		out = append(out, c)
+	for _, c := range []*muster.Condition{
+		pauseCondition(v, r.opts.Now()), r.serversCondition(), r.filesCondition(v), r.disk.condition(),
+	} {
+		if c != nil {
+			out = append(out, c)
+		}
 	}
 	return append(out, r.flaws()...)
 }

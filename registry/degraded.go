@@ -47,11 +47,14 @@ func (d *degradedReasons) add(kind, code string, objects ...string) {
 	}
 }
 
-// conditions adds the conditions of the cluster. Three of them leave it HEALTHY: STARTUP_GRACE ends by itself, an
-// operator chose INSECURE, and the instances that RESTORED leaves to adopt count as UNKNOWN.
+// conditions adds the conditions of the cluster. Four of them leave it HEALTHY: STARTUP_GRACE ends by itself, an
+// operator chose INSECURE, the instances that RESTORED leaves to adopt count as UNKNOWN, and VOLUME_BACKUP_SLOW only
+// warns of a failure to come.
 func (d *degradedReasons) conditions(all []*muster.Condition) {
 	for _, c := range all {
-		if c.Name != muster.StartupGrace && c.Name != muster.Insecure && c.Name != muster.Restored {
+		switch c.Name {
+		case muster.StartupGrace, muster.Insecure, muster.Restored, muster.VolumeBackupSlow:
+		default:
 			d.add(ofCluster, string(c.Name))
 		}
 	}

@@ -22,6 +22,7 @@ type Deps struct {
 	Uploads      Uploads      // nil: the uploads that services name are not checked
 	ImageSource  ImageSource  // nil: no image is pulled
 	Servers      Servers      // nil: none are listed
+	Files        Files        // nil: lost files are not reported
 	Logins       Logins       // required with ImageSource
 	// HasVolumeTarget reports that the server has a place for the backups of volumes.
 	HasVolumeTarget bool

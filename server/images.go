@@ -199,7 +199,7 @@ func (t *term) getImage() http.Handler {
 		digest := r.PathValue("digest")
 		f, err := t.images.Open(digest)
 		if muster.CodeOf(err) == muster.NotFound {
-			t.members.gathered(r.Context())
+			t.fetchMissingFiles(r.Context())
 			f, err = t.images.Open(digest)
 		}
 		if err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/muster-cloud/muster/internal/backup"
 	"github.com/muster-cloud/muster/internal/feedcluster"
 	"github.com/muster-cloud/muster/internal/quorum"
+	"github.com/muster-cloud/muster/internal/scrub"
 	"github.com/muster-cloud/muster/internal/upload"
 	"github.com/muster-cloud/muster/registry/images"
 	"github.com/muster-cloud/muster/registry/store"
@@ -44,6 +45,7 @@ type Server struct {
 	unlock       func()       // frees the data directory of such a server
 	images       *images.Store
 	uploads      *upload.Store
+	folders      []*scrub.Folder // of images and uploads
 	agents       *agents
 	feedHost     *feedcluster.Host
 	repositories backup.Repositories // of volumes; nil: none
@@ -60,6 +62,8 @@ type Server struct {
 	peerCalls http.Handler
 	admitting sync.Mutex // held while a server joins
 	buffers   copyBuffers
+
+	readingMarker sync.Mutex // held while a target of backups is tested for the leader
 
 	closing     func() error
 	closingDown context.Context // ends when the shutdown begins
@@ -155,7 +159,11 @@ func (s *Server) openData(ctx context.Context, replica bool) (err error) {
 	if s.authority != nil {
 		s.authority.store = s.store
 	}
-	return errors.Join(s.removeBackupTemp(), s.openImages(), s.openUploads(), s.openRepositories())
+	if err := errors.Join(s.removeBackupTemp(), s.openImages(), s.openUploads(), s.openRepositories()); err != nil {
+		return err
+	}
+	s.folders = s.newFolders()
+	return nil
 }
 
 // remains lists files that exist only after a first start. If they exist without a database, the database was lost.
@@ -199,6 +207,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer context.AfterFunc(s.closingDown, cancel)()
 	begun := func() {
 		group.Go(s.serve)
+		group.Go(func() error { return s.scanFiles(s.closingDown) })
 		close(s.serving)
 		s.log.Info("serving", "url", s.URL(), "addr", s.Addr().String(), "data_dir", s.options.DataDir)
 	}

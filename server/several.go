@@ -30,10 +30,9 @@ func (s *Server) groupOptions() quorum.Options {
 		return g
 	}
 	g.Database = s.store
-	g.Folders = []quorum.Folder{
-		{Name: imagesDir, Partial: ".import-", Edit: s.images.Edit},
-		{Name: uploadsDir, Partial: ".partial-", Edit: func(edit func() error) error { return edit() }},
-	}
+	g.Folders = s.folders
+	g.Needs = s.neededFiles
+	g.MirrorEvery = s.filesEvery()
 	for _, name := range o.hostNames() {
 		if !loopback(name) {
 			g.Hosts = append(g.Hosts, net.JoinHostPort(hostOf(name), s.port()))
@@ -105,6 +104,7 @@ func (s *Server) become(g *quorum.Group) error {
 	calls := http.NewServeMux()
 	calls.Handle("/", g.Handler())
 	calls.Handle("POST "+feedcluster.PlanPath, s.feedHost)
+	calls.HandleFunc("POST "+markerPath, s.serveMarker)
 	s.peerCalls = calls
 	err := s.feedHost.Join(g)
 	s.group.Store(g)

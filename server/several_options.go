@@ -26,7 +26,8 @@ type SeveralOptions struct {
 	// ElectionTimeout is the time without the leader after which the others elect a new one; default: 1 s.
 	ElectionTimeout time.Duration
 
-	keptEntries uint64 // of the log, for tests
+	keptEntries uint64        // of the log, for tests
+	filesEvery  time.Duration // between checks of files, for tests
 }
 
 func (o SeveralOptions) withDefaults() SeveralOptions {

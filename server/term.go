@@ -31,6 +31,7 @@ type term struct {
 	discovery *discovery
 	backups   *backups
 	members   members
+	lostFiles lostFiles
 	handler   http.Handler
 
 	requests sync.RWMutex // each request holds it for reading
@@ -45,6 +46,7 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 	o := s.options
 	t = &term{Server: s, hub: watch.New(s.store, watch.Options{}), discovery: &discovery{}}
 	t.deposed = make(chan struct{})
+	t.lostFiles.folders = s.folders
 	t.members.t, t.backups = t, &backups{s: t}
 	if err := t.backups.open(ctx); err != nil {
 		return t, err
@@ -55,6 +57,7 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 		Store: s.store, History: s.store, Hub: t.hub, Agents: s.agents, Logger: s.log, KeysChanged: t.expel,
 		RolloutStep: o.RolloutStep, Backups: t.backups, Uploads: s.uploads, HasVolumeTarget: s.repositories != nil,
 		ImageSource: imageSource{s.images, t}, Logins: s.store, Feed: t.discovery, Servers: &t.members,
+		Files: &t.lostFiles,
 	}
 	if s.authority != nil {
 		deps.Certificates = s.authority
@@ -88,6 +91,8 @@ func (t *term) run(stop context.Context, begun func(), drain func(context.Contex
 	}
 	t.registry.Listening()
 	group.Go(func() error { return t.sweepFiles(background) })
+	group.Go(func() error { return t.repairFiles(background) })
+	group.Go(func() error { return t.watchTargets(background) })
 	publishing, stopPublishing := context.WithCancel(background)
 	defer stopPublishing()
 	group.Go(func() error { return t.discovery.run(publishing) })

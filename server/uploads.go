@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/scrub"
 	"github.com/muster-cloud/muster/internal/upload"
 )
 
@@ -73,7 +74,7 @@ func (t *term) getUpload() http.Handler {
 		}
 		f, err := t.uploads.Open(checksum)
 		if muster.CodeOf(err) == muster.NotFound {
-			t.members.gathered(r.Context())
+			t.fetchMissingFiles(r.Context())
 			f, err = t.uploads.Open(checksum)
 		}
 		if err != nil {
@@ -129,7 +130,9 @@ func (t *term) addUploads(ctx context.Context, b *snapshot, state *muster.State)
 // addUpload adds an intact upload to a backup. For any other, it returns "missing" or "damaged".
 func (t *term) addUpload(ctx context.Context, b *snapshot, checksum string) (fault string, err error) {
 	f, err := os.Open(filepath.Join(t.options.DataDir, uploadsDir, checksum))
-	if errors.Is(err, os.ErrNotExist) {
+	if err != nil && exists(t.options.DataDir, uploadsDir, scrub.DamagedPrefix+checksum) {
+		return "damaged", nil
+	} else if errors.Is(err, os.ErrNotExist) {
 		return "missing", nil
 	} else if err != nil {
 		return "", err

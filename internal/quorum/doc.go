@@ -2,7 +2,8 @@
 //
 // A Group is one server's part. It stores the replicated log, applies it to the server's database, and says when the
 // server may run the registry: see Lead. The leader also polls the other members, decides which of them vote, and
-// copies the files of images and uploads to them.
+// copies the files of images and uploads to them. Each member verifies what it receives, and replaces a lost file from
+// any other: see decision 0060.
 //
 // The database is not raft's state machine. That only counts committed entries, and another goroutine applies them. So
 // a server that cannot apply, because its disk is full or its version is old, still votes. Raft's snapshots contain

@@ -2,59 +2,49 @@ package quorum
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
-	"fmt"
-	"io/fs"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/internal/scrub"
 )
-
-// Folder is a directory in the data directory whose files every server needs. A name says what the file contains, so
-// files are compared by name and size. Names that begin with a dot are left alone.
-type Folder struct {
-	Name    string
-	Partial string // prefix of unfinished files, which the owner deletes at its start
-	// Edit runs a function that adds or deletes files.
-	Edit func(edit func() error) error
-}
 
 // listing has the sizes of files, by folder and name.
 type listing map[string]map[string]int64
 
-func (g *Group) listFiles() (listing, error) {
-	all := listing{}
+func (g *Group) listFiles() (all listing, err error) {
+	all = listing{}
 	for _, f := range g.Folders {
-		entries, err := os.ReadDir(filepath.Join(g.DataDir, f.Name))
-		if err != nil {
+		if all[f.Name()], err = f.Sizes(); err != nil {
 			return nil, err
-		}
-		all[f.Name] = map[string]int64{}
-		for _, e := range entries {
-			if info, err := e.Info(); err == nil && info.Mode().IsRegular() && isShared(e.Name()) {
-				all[f.Name][e.Name()] = info.Size()
-			}
 		}
 	}
 	return all, nil
 }
 
-func isShared(name string) bool {
-	return name != "" && !strings.HasPrefix(name, ".") && !strings.ContainsAny(name, "/\x00?#%")
+func (g *Group) listFilesOf(ctx context.Context, p Peer) (all listing, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*g.Timeout)
+	defer cancel()
+	err = g.Call(ctx, p, filesPath, nil, &all)
+	return all, err
 }
 
+// serveFile sends a file. For a POST, it checks the file instead, because the caller could not copy it.
 func (g *Group) serveFile(w http.ResponseWriter, r *http.Request) {
-	folder, name := r.PathValue("folder"), r.PathValue("name")
-	if !isShared(name) || !slices.ContainsFunc(g.Folders, func(f Folder) bool { return f.Name == folder }) {
+	name := r.PathValue("name")
+	k := slices.IndexFunc(g.Folders, func(f *scrub.Folder) bool { return f.Name() == r.PathValue("folder") })
+	if k < 0 || !scrub.IsName(name) {
 		http.NotFound(w, r)
 		return
 	}
-	f, err := os.Open(filepath.Join(g.DataDir, folder, name))
+	if r.Method == http.MethodPost {
+		answer(w, true, g.Folders[k].Check(g.life, name)) // it may take longer than the caller waits
+		return
+	}
+	f, err := os.Open(g.Folders[k].Path(name))
 	if err != nil {
 		answer(w, nil, err)
 		return
@@ -63,8 +53,17 @@ func (g *Group) serveFile(w http.ResponseWriter, r *http.Request) {
 	sendFile(w, f)
 }
 
-// serveMirror makes the files of this server those of the leader, which calls it.
+// mirrorOrder is the body of the leader's call of mirrorPath.
+type mirrorOrder struct {
+	Needs scrub.Needs // by the leader's database; nil: unknown
+}
+
+// serveMirror copies the files of the leader, which calls it.
 func (g *Group) serveMirror(w http.ResponseWriter, r *http.Request) {
+	var order mirrorOrder
+	if json.NewDecoder(r.Body).Decode(&order) != nil { // earlier versions send true
+		order = mirrorOrder{}
+	}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
 	leader, contact := g.Leader()
@@ -72,77 +71,62 @@ func (g *Group) serveMirror(w http.ResponseWriter, r *http.Request) {
 		answer(w, nil, errors.New("it follows another leader"))
 		return
 	}
-	answer(w, true, g.copyFiles(contact, leader, true))
+	err := g.mirrorFiles(contact, leader, order.Needs)
+	g.Repair(contact, order.Needs)
+	answer(w, true, err)
 }
 
-// copyFiles fetches the files that another member has and this one lacks. With mirror, it also replaces files of
-// another size, and deletes the files that the other member lacks.
-func (g *Group) copyFiles(ctx context.Context, from Peer, mirror bool) error {
+// mirrorFiles fetches the files that the leader has and this member lacks or has with another size, as a manifest that
+// has gained a platform. It deletes a file only if the leader lacks it and the database does not need it.
+func (g *Group) mirrorFiles(ctx context.Context, leader Peer, needs scrub.Needs) error {
 	g.copying.Lock()
 	defer g.copying.Unlock()
 	here, err := g.listFiles()
 	if err != nil {
 		return err
 	}
-	there := listing{}
-	listed, cancel := context.WithTimeout(ctx, 5*g.Timeout)
-	defer cancel()
-	if err := g.Call(listed, from, filesPath, nil, &there); err != nil {
+	there, err := g.listFilesOf(ctx, leader)
+	if err != nil {
 		return err
 	}
 	for _, f := range g.Folders {
-		var fetch, remove []string
-		for name, size := range there[f.Name] {
-			if own, ok := here[f.Name][name]; isShared(name) && (!ok || mirror && own != size) {
-				fetch = append(fetch, name)
+		own, leaders := here[f.Name()], there[f.Name()]
+		var differing []string
+		for name, size := range leaders {
+			if ownSize, ok := own[name]; !ok || ownSize != size {
+				differing = append(differing, name)
 			}
 		}
-		for name := range here[f.Name] {
-			if _, ok := there[f.Name][name]; mirror && !ok && there[f.Name] != nil {
-				remove = append(remove, name)
-			}
+		if err := g.fetchFiles(ctx, leader, f, differing); err != nil {
+			return err
 		}
-		if err := g.editFolder(ctx, from, f, fetch, remove); err != nil {
-			return fmt.Errorf("copy the %s of %s: %w", f.Name, from.ID.Name(), err)
+		if objects, known := needs[f.Name()]; known && leaders != nil {
+			if err := deleteUnneeded(ctx, f, objects, own, leaders); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
-// editFolder publishes all fetched files together, so that no image is seen without its layers.
-func (g *Group) editFolder(ctx context.Context, from Peer, f Folder, fetch, remove []string) error {
-	if len(fetch)+len(remove) == 0 {
-		return nil
+func deleteUnneeded(ctx context.Context, f *scrub.Folder, objects []string, own, leaders map[string]int64) error {
+	needed := f.Needed(objects)
+	var unneeded []string
+	for name := range own {
+		if _, listed := leaders[name]; !listed && !needed[name] {
+			unneeded = append(unneeded, name)
+		}
 	}
-	dir, fetched := filepath.Join(g.DataDir, f.Name), map[string]string{}
-	for _, name := range fetch {
-		if err := g.Disk(); err != nil {
-			return err
-		}
-		part, err := os.CreateTemp(dir, f.Partial)
-		if err != nil {
-			return err
-		}
-		defer os.Remove(part.Name()) // no effect after the rename
-		if err := errors.Join(g.download(ctx, from, filesPath+"/"+f.Name+"/"+name, part), part.Close()); err != nil {
-			return err
-		}
-		fetched[name] = part.Name()
+	if err := f.DeleteDamaged(objects); err != nil || len(unneeded) == 0 {
+		return err
 	}
-	return f.Edit(func() error {
-		if err := ctx.Err(); err != nil {
-			return err
+	return f.Edit(func() (err error) {
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
-		for name, part := range fetched {
-			if err := os.Rename(part, filepath.Join(dir, name)); err != nil {
-				return err
-			}
+		for _, name := range unneeded {
+			err = errors.Join(err, os.RemoveAll(f.Path(name)))
 		}
-		for _, name := range remove {
-			if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return err
-			}
-		}
-		return replace.SyncDir(dir)
+		return err
 	})
 }

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/scrub"
 )
 
 // DefaultTimeout is the default of Options.Timeout, and raft's own.
@@ -42,8 +44,8 @@ type Database interface {
 // Options are the settings of a Group. All are required, except where a comment says otherwise.
 type Options struct {
 	DataDir  string
-	Database Database // nil: the member only votes
-	Folders  []Folder
+	Database Database        // nil: the member only votes
+	Folders  []*scrub.Folder // every server needs their files
 	Version  string
 	Settings map[string]string // by flag; they should be the same on all servers
 	Hosts    []string          // the names under which clients reach this server
@@ -51,6 +53,9 @@ type Options struct {
 	Disk     func() error      // returns an error while the disk is full
 	Now      func() time.Time
 	Logger   *slog.Logger
+	// Needs returns the objects in Folders that the database uses, or nil if this server does not know them.
+	Needs       func() scrub.Needs
+	MirrorEvery time.Duration // at which the members compare their files with the leader's
 	// KeptEntries replaces keptEntries unless it is 0.
 	KeptEntries uint64
 }
@@ -59,6 +64,7 @@ type Options struct {
 type Group struct {
 	Options
 	self      Member
+	run       string // random; it tells this start of the member from others
 	config    *tls.Config
 	transport *http.Transport
 	streams   *streams
@@ -108,6 +114,7 @@ func Found(ctx context.Context, self Peer, cluster string, o Options) (*Group, *
 // Open starts the part of a member. Its server must serve Handler with TLS, and call Close.
 func Open(m *Member, o Options) (_ *Group, err error) {
 	g := &Group{Options: o, self: *m, reports: map[ID]*report{}, started: make(chan struct{})}
+	g.run = rand.Text()
 	if g.config, err = sharedTLS(m.Key); err != nil {
 		return nil, err
 	}

@@ -22,6 +22,8 @@ type Leadership struct {
 	// yields is set while it hands over.
 	yields atomic.Bool
 	files  spreading
+	// problems has the argument of SetProblems.
+	problems atomic.Pointer[map[string][]string]
 }
 
 // Holds reports whether a majority has confirmed the leadership a moment ago. Otherwise another server may have been

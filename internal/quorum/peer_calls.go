@@ -48,7 +48,7 @@ func (g *Group) Handler() http.Handler {
 			all, err := g.listFiles()
 			answer(w, all, err)
 		})
-		mux.HandleFunc("GET "+filesPath+"/{folder}/{name}", g.serveFile)
+		mux.HandleFunc(filesPath+"/{folder}/{name}", g.serveFile)
 		mux.HandleFunc("POST "+mirrorPath, g.serveMirror)
 	}
 	return mux

@@ -70,8 +70,15 @@ func (r *Leadership) problemsOf(s standing) []string {
 	if flags := Differing(r.g.Settings, s.status.Settings); flags != "" && !s.ID.VoteOnly() {
 		problems = append(problems, "it has other settings than the leader, which apply when it takes over: "+flags)
 	}
+	if more := r.problems.Load(); more != nil {
+		problems = append(problems, (*more)[s.ID.Name()]...)
+	}
 	return problems
 }
+
+// SetProblems replaces the problems that the caller has found with members, by name. Servers and Risks include them.
+// They keep no member from leading.
+func (r *Leadership) SetProblems(problems map[string][]string) { r.problems.Store(&problems) }
 
 // Differing lists the flags whose values differ between two servers, or returns "".
 func Differing(own, other map[string]string) string {

@@ -11,8 +11,8 @@ import (
 	"github.com/muster-cloud/muster"
 )
 
-// mirrorEvery is the interval at which members delete the files that the leader has deleted.
-const mirrorEvery = 30 * time.Second
+// DefaultMirrorEvery is the usual value of Options.MirrorEvery.
+const DefaultMirrorEvery = 30 * time.Second
 
 // spreading tracks which members have the files of the leader. A new leader first fetches the files that only a member
 // has, because the last leader may have reached that member alone. Only then does the member mirror the leader.
@@ -60,7 +60,7 @@ func (g *Group) holders() []standing {
 // spreadFiles starts the copies that are due.
 func (g *Group) spreadFiles(r *Leadership) {
 	for _, s := range g.holders() {
-		if now := r.files.of(s.ID); now.busy || time.Since(now.mirrored) < mirrorEvery {
+		if now := r.files.of(s.ID); now.busy || time.Since(now.mirrored) < g.MirrorEvery {
 			continue
 		}
 		r.files.edit(s.ID, func(one *spread) { one.busy = true })
@@ -68,7 +68,7 @@ func (g *Group) spreadFiles(r *Leadership) {
 			defer g.changed.raise()
 			defer r.files.edit(s.ID, func(one *spread) { one.busy = false })
 			if !r.files.of(s.ID).merged {
-				err := g.copyFiles(r, s.Peer, false)
+				err := g.gatherFiles(r, s.Peer, nil)
 				if r.files.edit(s.ID, func(one *spread) { one.merged, one.err = err == nil, err }); err != nil {
 					return
 				}
@@ -90,7 +90,12 @@ func (r *Leadership) mirror(p Peer) error {
 		cancel()
 	}()
 	began := time.Now()
-	err := r.g.Call(ctx, p, mirrorPath+"?leader="+url.QueryEscape(string(r.g.self.ID)), true, new(bool))
+	order := mirrorOrder{Needs: r.g.Needs()}
+	// A member of an earlier version deletes what the leader lacks, and verifies nothing. So repair the leader first.
+	err := r.g.gatherFiles(ctx, p, order.Needs)
+	if err == nil {
+		err = r.g.Call(ctx, p, mirrorPath+"?leader="+url.QueryEscape(string(r.g.self.ID)), order, new(bool))
+	}
 	r.files.edit(p.ID, func(one *spread) {
 		if one.mirrored, one.err = began, err; err != nil {
 			one.mirrored = time.Time{}

@@ -27,12 +27,13 @@ type status struct {
 	Time      time.Time
 	Settings  map[string]string
 	Hosts     []string
+	Run       string // changes at each start; empty for earlier versions
 }
 
 func (g *Group) status() status {
 	s := status{
 		ID: g.self.ID, Version: g.Version, Term: g.raft.CurrentTerm(), Logged: g.raft.LastIndex(), Time: g.Now(),
-		Settings: g.Settings, Hosts: g.Hosts, Timeout: g.Timeout,
+		Settings: g.Settings, Hosts: g.Hosts, Timeout: g.Timeout, Run: g.run,
 	}
 	problem := errStalled
 	if !g.stalled.Load() {
@@ -250,4 +251,16 @@ func (g *Group) AllHosts() (hosts []string) {
 		hosts = append(hosts, s.status.Hosts...)
 	}
 	return hosts
+}
+
+// Runs returns the other members that have data and answer, each with a text that changes when it restarts. It leaves
+// out versions that are too old to tell.
+func (g *Group) Runs() map[Peer]string {
+	runs := map[Peer]string{}
+	for _, s := range g.holders() {
+		if s.status.Run != "" {
+			runs[s.Peer] = s.status.Run
+		}
+	}
+	return runs
 }

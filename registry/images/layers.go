@@ -2,7 +2,6 @@ package images
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -243,7 +242,7 @@ func (a *adding) commit() (*muster.ImageManifest, error) {
 		}
 	}
 	m := a.manifest(a.manifests[a.image.Digest])
-	text, err := json.Marshal(m)
+	text, err := encodeManifest(m)
 	if err == nil {
 		err = replace.SyncDir(a.o.Dir)
 	}

@@ -1,25 +1,25 @@
 package images
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/scrub"
 )
 
 // loadManifests reads the manifests of all OCI images. A damaged manifest is nil.
 func (s *Store) loadManifests() error {
 	entries, err := os.ReadDir(s.o.Dir)
 	for _, entry := range entries {
-		digest, ok := digestIn(entry.Name(), manifestSuffix)
+		digest, ok := digestIn(strings.TrimPrefix(entry.Name(), scrub.DamagedPrefix), manifestSuffix)
 		if !ok {
 			continue
 		}
 		var m *muster.ImageManifest
-		if text, err := os.ReadFile(s.file(digest, manifestSuffix)); err != nil || json.Unmarshal(text, &m) != nil {
-			m = nil
+		if text, err := os.ReadFile(s.file(digest, manifestSuffix)); err == nil {
+			m, _ = decodeManifest(digest, text)
 		}
 		s.manifests[digest] = m
 	}

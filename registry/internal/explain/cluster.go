@@ -20,6 +20,8 @@ var conditionTitles = map[muster.ConditionName]string{
 	muster.BackupLate:             "the backup of the server is late",
 	muster.VolumeBackupLate:       "the backup of a volume is late",
 	muster.VolumeBackupUnverified: "the backup of a volume could not be restored",
+	muster.VolumeBackupSlow:       "a volume is outgrowing the pause of its backups",
+	muster.FilesDamaged:           "images or uploads are missing or damaged",
 	muster.ServersAtRisk:          "the servers need attention",
 	muster.DiskLow:                "the disk of the server is almost full",
 	muster.DiskFailed:             "the server cannot write its database",
@@ -60,7 +62,17 @@ func (e Explainer) condition(c *muster.Condition) *muster.Why {
 			break
 		}
 		w.volumeBackups(c.Name)
+	case muster.VolumeBackupSlow:
+		w.adviseOnPauses()
+	case muster.FilesDamaged:
+		w.adviseOnLostFiles(c.Reason)
 	case muster.ServersAtRisk:
+		if strings.Contains(c.Reason, "does not share") {
+			w.advise(muster.Remedy{
+				Title: "Share the backups",
+				Text:  "move the backups to S3 or to a network file system, and give every server that place",
+			})
+		}
 		w.advise(muster.Remedy{Title: "List the servers", Text: "see their state: %s", Command: "muster server list"})
 	case muster.DiskLow, muster.DiskFailed:
 		w.advise(muster.Remedy{
@@ -74,6 +86,24 @@ func (e Explainer) condition(c *muster.Condition) *muster.Why {
 		})
 	}
 	return w.Why
+}
+
+func (w answer) adviseOnLostFiles(reason string) {
+	if strings.Contains(reason, "the image ") {
+		w.advise(muster.Remedy{
+			Title:   "Replace the images",
+			Text:    "pull or import each image again, or remove it; see their sources: %s",
+			Command: "muster image list",
+		})
+	}
+	if strings.Contains(reason, "the upload ") {
+		w.advise(muster.Remedy{Title: "Upload the files", Text: "deploy the same files again with --upload"})
+	}
+	w.advise(muster.Remedy{
+		Title:   "List the servers",
+		Text:    "if a server is away, start it, because it may have a copy: %s",
+		Command: "muster server list",
+	})
 }
 
 // dialed matches the address of a NATS server that does not answer.

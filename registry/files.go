@@ -1,0 +1,102 @@
+package registry
+
+import (
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Files reports the state of the files of images and uploads.
+type Files interface {
+	// Lost returns the digests of images and the checksums of uploads of which no intact copy was found, and since when
+	// there are any.
+	Lost() (ids []string, since time.Time)
+}
+
+// FilesInUse returns the digests of the images and the checksums of the uploads that the servers must keep.
+func (r *Registry) FilesInUse() (digests, checksums []string) {
+	v := r.View()
+	return slices.Sorted(maps.Keys(imageDigests(v))), slices.Sorted(maps.Keys(maps.Collect(uploadUsers(v))))
+}
+
+// uploadUsers yields the checksum of each upload in use, with the name of a user: services first, then apps.
+func uploadUsers(v View) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for s := range v.Services() {
+			if checksum := muster.UploadChecksum(s.DeployURL); checksum != "" && !s.Gone() && !yield(checksum, s.Name) {
+				return
+			}
+		}
+		for r := range pinnedReleases(v) {
+			if checksum := muster.UploadChecksum(r.Spec.DeployURL); checksum != "" && !yield(checksum, releaseName(r)) {
+				return
+			}
+		}
+	}
+}
+
+func releaseName(r *muster.Release) string {
+	return fmt.Sprintf("release %d of %s", r.Number, r.Spec.Name)
+}
+
+// fileDescriptions describes the images and uploads in use, by digest or checksum.
+func fileDescriptions(v View) map[string]string {
+	texts := map[string]string{}
+	for checksum, user := range uploadUsers(v) {
+		texts[checksum] = "the upload of " + user
+	}
+	for i := range v.Instances() {
+		if i.Status != muster.Terminated {
+			texts[i.ImageDigest] = "the image of " + string(i.ID)
+		}
+	}
+	for r := range pinnedReleases(v) {
+		texts[r.ImageDigest] = "the image of " + releaseName(r)
+	}
+	for i := range v.Images() {
+		texts[i.Digest] = "the image " + i.Name
+	}
+	return texts
+}
+
+// filesCondition returns FILES_DAMAGED, or nil. It names only what the view may see.
+func (r *Registry) filesCondition(v View) *muster.Condition {
+	if r.Files == nil {
+		return nil
+	}
+	ids, since := r.Files.Lost()
+	if len(ids) == 0 {
+		return nil
+	}
+	var lost []string
+	texts := fileDescriptions(v)
+	for _, id := range ids {
+		if texts[id] != "" {
+			lost = append(lost, texts[id])
+		}
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	slices.Sort(lost)
+	return &muster.Condition{
+		Name:   muster.FilesDamaged,
+		Status: muster.Holds,
+		Since:  state.Stamp(since),
+		Reason: "no server that answers has an intact copy of " + joinFirst(lost, ", "),
+	}
+}
+
+// joinFirst joins the first texts, and counts the others.
+func joinFirst(texts []string, separator string) string {
+	if more := len(texts) - namedObjects; more > 0 {
+		return fmt.Sprintf("%s%sand %d more", strings.Join(texts[:namedObjects], separator), separator, more)
+	}
+	return strings.Join(texts, separator)
+}

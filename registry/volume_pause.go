@@ -1,0 +1,30 @@
+package registry
+
+import (
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// pauseCondition returns VOLUME_BACKUP_SLOW, or nil.
+func pauseCondition(v View, now time.Time) *muster.Condition {
+	var texts []string
+	since := now
+	for _, p := range explain.LongPauses(v) {
+		texts = append(texts, p.String())
+		if p.AttemptedAt != nil && p.AttemptedAt.Before(since) {
+			since = *p.AttemptedAt
+		}
+	}
+	if len(texts) == 0 {
+		return nil
+	}
+	return &muster.Condition{
+		Name:   muster.VolumeBackupSlow,
+		Status: muster.Holds,
+		Since:  state.Stamp(since),
+		Reason: joinFirst(texts, "; "),
+	}
+}

@@ -1,0 +1,135 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/quorum"
+)
+
+// markerPath is the call by which the leader has a member read a marker in a target of backups.
+const markerPath = quorum.Prefix + "marker"
+
+const (
+	// targetsEvery is the interval at which shared targets are tested, unless a server starts or a test has failed.
+	targetsEvery  = 5 * time.Minute
+	markerTimeout = 20 * time.Second
+)
+
+type markerRequest struct{ Flag, Name string }
+
+// backupTargets returns the places of backups that are set, by flag.
+func (o Options) backupTargets() map[string]string {
+	places := map[string]string{"backup-to": o.Backup.To, "volume-backup-to": o.VolumeBackupTo}
+	maps.DeleteFunc(places, func(_, place string) bool { return place == "" })
+	return places
+}
+
+// serveMarker answers with the reason why this server cannot read a marker, or with an empty text.
+func (s *Server) serveMarker(w http.ResponseWriter, r *http.Request) {
+	var request markerRequest
+	if err := json.NewDecoder(r.Body).Decode(&request); err != nil {
+		writeError(w, muster.Errorf(muster.Invalid, "read the request: %w", err))
+		return
+	}
+	if !s.readingMarker.TryLock() { // each read of a mount that hangs would cost a thread
+		writeResult(w, "an earlier read has not ended", nil)
+		return
+	}
+	defer s.readingMarker.Unlock()
+	reason := ""
+	if place, set := s.options.backupTargets()[request.Flag]; set { // otherwise the settings are reported to differ
+		if err := backup.ReadMarker(r.Context(), place, request.Name); muster.CodeOf(err) == muster.NotFound {
+			reason = "it does not see a file that the leader has written there"
+		} else if err != nil {
+			reason = err.Error()
+		}
+	}
+	writeResult(w, reason, nil)
+}
+
+// watchTargets tests that all servers share the targets of backups, until ctx ends.
+func (t *term) watchTargets(ctx context.Context) error {
+	select {
+	case <-t.grouped:
+	case <-ctx.Done():
+		return nil
+	}
+	var tested map[quorum.Peer]string
+	var due time.Time
+	markers := map[string]string{} // by flag
+	for len(t.options.backupTargets()) > 0 && pause(ctx, membersEvery) {
+		running := t.group.Load().Runs()
+		if maps.Equal(running, tested) && time.Now().Before(due) {
+			continue
+		}
+		// A mount that hangs cannot be interrupted, and must not keep the term from ending.
+		result := make(chan map[string][]string, 1)
+		go func() { result <- t.testTargets(ctx, slices.Collect(maps.Keys(running)), markers) }()
+		select {
+		case <-ctx.Done():
+		case problems := <-result:
+			t.members.leadership.Load().SetProblems(problems)
+			tested = running
+			due = time.Now().Add(targetsEvery)
+			if len(problems) > 0 {
+				due = time.Now().Add(t.filesEvery() / 3)
+			}
+		}
+	}
+	return nil
+}
+
+// testTargets has the others read a marker in each target, and returns the problems by the name of the server.
+func (t *term) testTargets(ctx context.Context, others []quorum.Peer, markers map[string]string) map[string][]string {
+	if len(others) == 0 {
+		return nil
+	}
+	problems := map[string][]string{}
+	for _, flag := range slices.Sorted(maps.Keys(t.options.backupTargets())) {
+		if err := t.ensureMarker(ctx, flag, markers); err != nil {
+			self := t.group.Load().Self().ID.Name()
+			problems[self] = append(problems[self], fmt.Sprintf("it cannot use its --%s: %v", flag, err))
+			continue
+		}
+		for _, p := range others {
+			if reason := t.askForMarker(ctx, p, markerRequest{flag, markers[flag]}); reason != "" {
+				problems[p.ID.Name()] = append(problems[p.ID.Name()], fmt.Sprintf(
+					"it does not share the leader's --%s (%s), so it would lack the backups after a take-over: "+
+						"give all servers one bucket, or one network file system", flag, reason))
+			}
+		}
+	}
+	return problems
+}
+
+// ensureMarker writes a marker to a target, unless the last one is still there.
+func (t *term) ensureMarker(ctx context.Context, flag string, markers map[string]string) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, markerTimeout)
+	defer cancel()
+	place := t.options.backupTargets()[flag]
+	if markers[flag] != "" {
+		if err := backup.ReadMarker(ctx, place, markers[flag]); muster.CodeOf(err) != muster.NotFound {
+			return err
+		}
+	}
+	markers[flag], err = backup.WriteMarker(ctx, place, t.cluster)
+	return err
+}
+
+// askForMarker returns why a member cannot read a marker, or "".
+func (t *term) askForMarker(ctx context.Context, p quorum.Peer, request markerRequest) (reason string) {
+	ctx, cancel := context.WithTimeout(ctx, markerTimeout)
+	defer cancel()
+	if err := t.group.Load().Call(ctx, p, markerPath, request, &reason); err != nil {
+		return err.Error()
+	}
+	return reason
+}

@@ -11,11 +11,14 @@ import (
 
 	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/reflink"
 	"github.com/muster-cloud/muster/internal/restic"
 )
 
 // pauseMargin lets the agent end a pause before the supervisor does.
 const pauseMargin = 2 * time.Second
+
+var errPauseOver = errors.New("the files that changed during the backup could not be copied within a pause")
 
 // volumeCopy is the backup of one volume in progress.
 type volumeCopy struct {
@@ -23,10 +26,16 @@ type volumeCopy struct {
 	parent string    // id of the draft, or else of the last backup; empty: none
 	since  time.Time // when the draft began
 	backup *muster.VolumeBackup
+
+	discarded []string // ids of snapshots that must not count as backups
+	keptDraft string   // id of the draft to keep; empty: none
 }
 
 // backUp carries out a BackupTask.
 func (a *Agent) backUp(ctx context.Context, t *volumeTask) error {
+	a.runOwedCommands(ctx, a.hasRunningReplica)
+	after := a.oweAfterBackup(ctx, t)
+	defer func() { _ = after() }() // after an earlier failure, which is the one to report
 	var copies []*volumeCopy
 	var damage error // fails the job after the backup, so that an operator sees it
 	for _, o := range t.Volumes {
@@ -48,28 +57,57 @@ func (a *Agent) backUp(ctx context.Context, t *volumeTask) error {
 			c.parent = list.Backups[0].ID // restic's own choice depends on the path, and on the clock
 		}
 	}
-	after, err := a.beforeBackup(ctx, t)
+	err := a.runCommand(ctx, backupCommand{Setting: "beforeBackup", Service: t.Service, Words: t.Policy.Before})
 	if err == nil {
 		err = a.copyVolumes(ctx, t, copies)
 	}
 	failures := []error{err, after(), damage}
 	for _, c := range copies {
-		if err != nil && c.backup != nil { // it may not be from one moment with the others, or with itself
-			failures, c.backup = append(failures, t.session.Forget(ctx, c.name, []string{c.backup.ID})), nil
+		if err != nil {
+			failures = append(failures, t.discardBackup(ctx, c, err))
 		}
 	}
 	for _, c := range copies {
 		failures = append(failures, t.retain(ctx, c))
 	}
-	if k := slices.IndexFunc(failures, func(err error) bool { return err != nil }); k >= 0 {
-		return failures[k]
-	}
-	return nil
+	return cmp.Or(failures...)
 }
 
-// copyVolumes makes the snapshots. It first makes drafts while the instances run. Then it pauses these, and reads only
-// the files that have changed since.
-func (a *Agent) copyVolumes(ctx context.Context, t *volumeTask, copies []*volumeCopy) (err error) {
+// discardBackup gives up what a failed attempt has stored. Its snapshot may not be from one moment with the others, or
+// with itself. If only the pause was too short, the draft stays: each retry would send all new data again.
+func (t *volumeTask) discardBackup(ctx context.Context, c *volumeCopy, cause error) error {
+	if c.backup != nil {
+		c.discarded = append(c.discarded, c.backup.ID)
+		c.backup = nil
+	}
+	if errors.Is(cause, errPauseOver) {
+		c.keptDraft = c.parent
+		return nil
+	}
+	return t.session.Undo(ctx, c.name)
+}
+
+// copyVolumes makes the snapshots, from clones if the file system can make them.
+func (a *Agent) copyVolumes(ctx context.Context, t *volumeTask, copies []*volumeCopy) error {
+	if t.Policy.Pause == 0 || !reflink.Supported(t.dir) {
+		return a.backUpInPlace(ctx, t, copies)
+	}
+	err := a.backUpClones(ctx, t, copies)
+	if !errors.Is(err, errNoClones) {
+		return err
+	}
+	a.o.Logger.Warn("a backup continues without reflinks, so its pause is longer", "job", t.Job, "err", err)
+	for _, c := range copies {
+		if err := t.discardBackup(ctx, c, err); err != nil {
+			return err
+		}
+	}
+	return a.backUpInPlace(ctx, t, copies)
+}
+
+// backUpInPlace first makes drafts while the instances run. Then it pauses these, and reads only the files that have
+// changed since.
+func (a *Agent) backUpInPlace(ctx context.Context, t *volumeTask, copies []*volumeCopy) (err error) {
 	for _, c := range copies {
 		if c.since, err = restic.Settle(filepath.Join(t.dir, c.name)); err != nil {
 			return err
@@ -87,7 +125,14 @@ func (a *Agent) copyVolumes(ctx context.Context, t *volumeTask, copies []*volume
 		}
 		c.parent = draft.ID
 	}
-	return a.whilePaused(ctx, t, copies)
+	return a.whilePaused(ctx, t, func(ctx context.Context) error {
+		for _, c := range copies {
+			if err := restic.MarkChanged(filepath.Join(t.dir, c.name), c.since); err != nil {
+				return err
+			}
+		}
+		return t.snapshot(ctx, copies)
+	})
 }
 
 // writers returns the running machines that can write to a volume of a task.
@@ -104,8 +149,8 @@ func (a *Agent) writers(ctx context.Context, t *volumeTask) (names []string, err
 	return names, err
 }
 
-// whilePaused makes the snapshots while no instance can write to the volumes.
-func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, copies []*volumeCopy) (err error) {
+// whilePaused calls capture while no instance can write to the volumes.
+func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, capture func(context.Context) error) (err error) {
 	writers, err := a.writers(ctx, t)
 	if err != nil {
 		return err
@@ -113,8 +158,9 @@ func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, copies []*volume
 	limited, began := ctx, time.Now()
 	if len(writers) > 0 {
 		var cancel context.CancelFunc
-		limited, cancel = context.WithTimeoutCause(ctx, t.Policy.Pause, fmt.Errorf("the files that changed during the "+
-			"backup could not be copied within a pause of %s: allow a longer one with --backup-pause", t.Policy.Pause))
+		limited, cancel = context.WithTimeoutCause(ctx, t.Policy.Pause, fmt.Errorf(
+			"%w of %s: allow a longer one with --backup-pause, or set it to 0s and let the app write a dump with "+
+				"--before-backup", errPauseOver, t.Policy.Pause))
 		defer cancel()
 		defer func() { t.result.PausedMs = int(time.Since(began).Milliseconds()) }()
 	}
@@ -125,12 +171,7 @@ func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, copies []*volume
 		}
 		defer func() { err = cmp.Or(err, resume()) }()
 	}
-	for _, c := range copies {
-		if err := restic.MarkChanged(filepath.Join(t.dir, c.name), c.since); err != nil {
-			return err
-		}
-	}
-	if err := t.snapshot(limited, copies); err != nil {
+	if err := capture(limited); err != nil {
 		return err
 	}
 	now, err := a.writers(ctx, t)
@@ -144,13 +185,7 @@ func (a *Agent) whilePaused(ctx context.Context, t *volumeTask, copies []*volume
 func (t *volumeTask) snapshot(ctx context.Context, copies []*volumeCopy) error {
 	at := t.now()
 	for _, c := range copies {
-		from := restic.Source{Dir: t.dir, Volume: c.name, At: at, Parent: c.parent, Live: t.Policy.Pause == 0}
-		for _, other := range copies {
-			if other != c {
-				from.With = append(from.With, other.name)
-			}
-		}
-		b, err := t.session.Backup(ctx, from)
+		b, err := t.session.Backup(ctx, t.sourceOf(c, at))
 		if err != nil {
 			return err
 		}
@@ -159,11 +194,21 @@ func (t *volumeTask) snapshot(ctx context.Context, copies []*volumeCopy) error {
 	return nil
 }
 
+// sourceOf describes the final snapshot of a volume.
+func (t *volumeTask) sourceOf(c *volumeCopy, at time.Time) restic.Source {
+	from := restic.Source{Dir: t.dir, Volume: c.name, At: at, Parent: c.parent, Live: t.Policy.Pause == 0}
+	for _, other := range t.Volumes {
+		if other.Name != c.name {
+			from.With = append(from.With, other.Name)
+		}
+	}
+	return from
+}
+
 // now returns the time by the server's clock, so that backups from nodes with different clocks are in order.
 func (t *volumeTask) now() time.Time { return t.Now.Add(time.Since(t.fetched)) }
 
-// retain deletes the snapshots of a volume that are no longer needed, and adds the others to the result. After a
-// failure, it keeps the new draft, whose data shortens the next attempt.
+// retain deletes the snapshots of a volume that are no longer needed, and adds the others to the result.
 func (t *volumeTask) retain(ctx context.Context, c *volumeCopy) error {
 	list, err := t.session.Snapshots(ctx, c.name, t.now())
 	if err != nil {
@@ -173,20 +218,21 @@ func (t *volumeTask) retain(ctx context.Context, c *volumeCopy) error {
 	if c.backup != nil {
 		made, always = c.backup.ID, append(slices.Clone(always), c.backup.ID)
 	}
-	kept, expired := restic.Retain(list.Backups, t.Policy.Keep, t.Policy.KeepDays, always)
+	var valid []muster.VolumeBackup
+	unwanted := slices.DeleteFunc(list.Drafts, func(id string) bool { return id == c.keptDraft })
+	for _, b := range list.Backups {
+		if slices.Contains(c.discarded, b.ID) {
+			unwanted = append(unwanted, b.ID)
+		} else {
+			valid = append(valid, b)
+		}
+	}
+	kept, expired := restic.Retain(valid, t.Policy.Keep, t.Policy.KeepDays, always)
 	if k := slices.IndexFunc(kept, func(b muster.VolumeBackup) bool { return b.ID == made }); k >= 0 {
 		kept[k].Size = c.backup.Size
 	}
 	t.note(c.name, made, kept)
-	for _, id := range list.Drafts {
-		if made != "" || id != c.parent {
-			expired = append(expired, id)
-		}
-	}
-	if len(expired) == 0 {
-		return nil
-	}
-	if err := t.session.Forget(ctx, c.name, expired); err != nil {
+	if err := t.session.Forget(ctx, c.name, append(unwanted, expired...)); err != nil {
 		return fmt.Errorf("old backups could not be deleted: %w", err)
 	}
 	return nil

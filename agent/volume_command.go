@@ -1,15 +1,20 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/internal/replace"
 )
 
@@ -18,9 +23,11 @@ const (
 	commandLimit = time.Hour
 	// lastCommandLimit is the time that an agent which stops gives the command after a backup.
 	lastCommandLimit = 5 * time.Second
-	// owedFile, in the state directory, has the command after a backup until it has run. That command may have to undo
-	// what the command before has done, so the next agent runs it if this one is killed.
-	owedFile = "after-backup.json"
+	// owedPrefix begins the names of files in the state directory that have the command after a backup until it has
+	// run. That command may have to undo what the command before has done, so it outlasts agent and replica.
+	owedPrefix = "after-backup"
+	// owedRetry is the interval at which a replica is sought for such a command.
+	owedRetry = 3 * time.Second
 )
 
 // backupCommand is a command that runs in a replica before or after a backup.
@@ -28,11 +35,17 @@ type backupCommand struct {
 	Setting string           `json:"setting"`
 	Service muster.ServiceID `json:"service"` // empty: no replica runs
 	Words   []string         `json:"words"`   // empty: there is none
+	// Replica, the name of the service, and Volume identify its successors. Earlier versions did not store them.
+	Replica string `json:"replica,omitempty"`
+	Volume  string `json:"volume,omitempty"`
 }
 
 func (c backupCommand) absent() bool { return c.Service == "" || len(c.Words) == 0 }
 
-func (a *Agent) owedPath() string { return filepath.Join(a.o.StateDir, owedFile) }
+// owedPath returns the file of a command. The next backup of the volume replaces it.
+func (a *Agent) owedPath(c backupCommand) string {
+	return filepath.Join(a.o.StateDir, strings.TrimSuffix(owedPrefix+"."+c.Volume, ".")+".json")
+}
 
 func (a *Agent) runCommand(ctx context.Context, c backupCommand) error {
 	if c.absent() {
@@ -46,16 +59,38 @@ func (a *Agent) runCommand(ctx context.Context, c backupCommand) error {
 	return nil
 }
 
-// beforeBackup runs the command before a backup. The caller must call after, which runs the other command even if the
-// task was cancelled.
-func (a *Agent) beforeBackup(ctx context.Context, t *volumeTask) (after func() error, err error) {
-	owed := backupCommand{"afterBackup", t.Service, t.Policy.After}
-	if text, _ := json.Marshal(owed); !owed.absent() { // cannot fail for strings
-		if err := replace.File(a.owedPath(), text); err != nil { // a full disk is no reason to make no backup
-			a.o.Logger.Warn("afterBackup will not run if the agent is killed now", "job", t.Job, "err", err)
+// assignedServices yields the services that are assigned to this node, with their instances.
+func (a *Agent) assignedServices(yield func(*muster.Assignment, *muster.ServiceAssignment) bool) {
+	a.mu.Lock()
+	desired := cmp.Or(a.state.desired, &muster.Assignments{})
+	a.mu.Unlock()
+	for _, i := range desired.Instances {
+		for _, s := range i.Services {
+			if !yield(i, s) {
+				return
+			}
 		}
 	}
-	after = func() error {
+}
+
+// oweAfterBackup records the command after a backup. The caller must call after, which runs it even if the task was
+// cancelled. Later calls of after only return the same result.
+func (a *Agent) oweAfterBackup(ctx context.Context, t *volumeTask) (after func() error) {
+	owed := backupCommand{Setting: "afterBackup", Service: t.Service, Words: t.Policy.After}
+	if owed.absent() || len(t.Volumes) == 0 {
+		return func() error { return nil }
+	}
+	owed.Volume = t.Volumes[0].Name
+	for _, s := range a.assignedServices {
+		if s.ID == t.Service {
+			owed.Replica = s.Name
+		}
+	}
+	text, _ := json.Marshal(owed)                                // cannot fail for strings
+	if err := replace.File(a.owedPath(owed), text); err != nil { // a full disk is no reason to make no backup
+		a.o.Logger.Warn("afterBackup will not run if the agent is killed now", "job", t.Job, "err", err)
+	}
+	return sync.OnceValue(func() error {
 		last, cancel := context.WithCancel(context.WithoutCancel(ctx))
 		var watching sync.WaitGroup
 		watching.Go(func() {
@@ -69,26 +104,81 @@ func (a *Agent) beforeBackup(ctx context.Context, t *volumeTask) (after func() e
 		defer watching.Wait()
 		defer cancel()
 		return a.settleOwed(last, owed)
-	}
-	return after, a.runCommand(ctx, backupCommand{"beforeBackup", t.Service, t.Policy.Before})
+	})
 }
 
-// settleOwed runs the command after a backup. It stays owed if ctx ends first.
-func (a *Agent) settleOwed(ctx context.Context, c backupCommand) error {
-	err := a.runCommand(ctx, c)
-	if !c.absent() && (err == nil || ctx.Err() == nil) {
-		_ = os.Remove(a.owedPath()) // otherwise it runs once more
+// runningReplica returns the service of a command or its successor, if that runs; otherwise "".
+func (a *Agent) runningReplica(c backupCommand) muster.ServiceID {
+	for i, s := range a.assignedServices {
+		mounts := slices.ContainsFunc(i.Volumes, func(m muster.VolumeMount) bool { return m.Name == c.Volume })
+		if s.ID != c.Service && (s.Name != c.Replica || !mounts) || s.Desired != muster.WantRunning {
+			continue
+		}
+		for _, r := range a.services.Reports(i.Machine) {
+			if r.ID == s.ID && r.Status == muster.ServiceRunning {
+				return s.ID
+			}
+		}
 	}
+	return ""
+}
+
+// settleOwed runs the command after a backup. It stays owed if ctx ends first, or if its replica does not run.
+func (a *Agent) settleOwed(ctx context.Context, c backupCommand) error {
+	c.Service = cmp.Or(a.runningReplica(c), c.Service)
+	err := a.runCommand(ctx, c)
+	if err != nil && (ctx.Err() != nil || errors.Is(err, deploy.ErrNotRun) || a.runningReplica(c) != c.Service) {
+		return fmt.Errorf("%w; it runs again when the replica does", err)
+	}
+	_ = os.Remove(a.owedPath(c)) // otherwise it runs once more
 	return err
 }
 
-// runOwedCommand runs the command after a backup that an earlier agent has begun, once the services are known.
-func (a *Agent) runOwedCommand(ctx context.Context) {
-	var c backupCommand
-	if text, err := os.ReadFile(a.owedPath()); err != nil || json.Unmarshal(text, &c) != nil {
+// owedCommands returns the commands after backups that have not run.
+func (a *Agent) owedCommands() (owed []backupCommand) {
+	entries, _ := os.ReadDir(a.o.StateDir) // the next call retries
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), owedPrefix) {
+			continue
+		}
+		var c backupCommand
+		path := filepath.Join(a.o.StateDir, e.Name())
+		if text, err := os.ReadFile(path); err == nil && json.Unmarshal(text, &c) == nil && a.owedPath(c) == path {
+			owed = append(owed, c)
+		}
+	}
+	return owed
+}
+
+// runOwedCommands runs those of the owed commands that are due. No backup may run meanwhile.
+func (a *Agent) runOwedCommands(ctx context.Context, due func(backupCommand) bool) {
+	for _, c := range a.owedCommands() {
+		if !due(c) {
+			continue
+		}
+		if err := a.settleOwed(ctx, c); err != nil && ctx.Err() == nil {
+			a.o.Logger.Warn("the command after an interrupted backup has failed", "service", c.Service, "err", err)
+		}
+	}
+}
+
+func (a *Agent) hasRunningReplica(c backupCommand) bool { return a.runningReplica(c) != "" }
+
+// finishInterruptedBackups cleans up after an earlier agent, and then runs each owed command as soon as its replica
+// runs, until ctx ends. It holds the turn of backups when it is called.
+func (a *Agent) finishInterruptedBackups(ctx context.Context, turn chan struct{}) {
+	a.removeLeftClones(ctx)
+	a.runOwedCommands(ctx, func(backupCommand) bool { return true }) // it waits until the services are known
+	<-turn
+	if _, able := a.o.Driver.(volumeHost); !able {
 		return
 	}
-	if err := a.settleOwed(ctx, c); err != nil && ctx.Err() == nil {
-		a.o.Logger.Warn("the command after an interrupted backup has failed", "service", c.Service, "err", err)
+	for sleep(ctx, owedRetry, nil) {
+		select {
+		case turn <- struct{}{}:
+			a.runOwedCommands(ctx, a.hasRunningReplica)
+			<-turn
+		case <-ctx.Done():
+		}
 	}
 }

@@ -51,10 +51,7 @@ func (a *Agent) runVolumeTasks(ctx context.Context) error {
 	defer work.Wait()
 	begun, backups := map[taskID]context.CancelFunc{}, make(chan struct{}, 1)
 	backups <- struct{}{}
-	work.Go(func() {
-		a.runOwedCommand(ctx)
-		<-backups
-	})
+	work.Go(func() { a.finishInterruptedBackups(ctx, backups) })
 	for a.tasksDue.wait(ctx) {
 		a.mu.Lock()
 		tasks, fetched := a.state.desired.VolumeTasks, a.state.fetched

@@ -10,6 +10,9 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 )
 
+// ErrNotRun means that a command has not run to its end, because its instance could not be entered.
+var ErrNotRun = errors.New("it could not be run")
+
 // RunBeside runs a command in the instance of a service, with the service's user, directory and environment. If it
 // fails, the error has the end of its output, without the values of variables.
 func (m *Manager) RunBeside(ctx context.Context, id muster.ServiceID, command []string) error {
@@ -30,10 +33,13 @@ func (m *Manager) RunBeside(ctx context.Context, id muster.ServiceID, command []
 		w = u.wanted()
 	}
 	if w.service == nil {
-		return fmt.Errorf("the service %s is no longer on this node", id)
+		return fmt.Errorf("%w: the service %s is no longer on this node", ErrNotRun, id)
 	}
 	out := &lastBytes{}
 	exit, err := w.runsCheck(runner, w.service.Env)(ctx, command, out)
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("%w: %w", ErrNotRun, err)
+	}
 	if err != nil || exit.Code == 0 {
 		return err
 	}

@@ -198,7 +198,9 @@ func (t *volumeTask) snapshot(ctx context.Context, copies []*volumeCopy) error {
 func (t *volumeTask) sourceOf(c *volumeCopy, at time.Time) restic.Source {
 	from := restic.Source{Dir: t.dir, Volume: c.name, At: at, Parent: c.parent, Live: t.Policy.Pause == 0}
 	for _, other := range t.Volumes {
-		if other.Name != c.name {
+		if other.Name == c.name {
+			from.VolumeID = other.VolumeID
+		} else {
 			from.With = append(from.With, other.Name)
 		}
 	}

@@ -47,7 +47,8 @@ func (s *Session) Snapshots(ctx context.Context, volume string, now time.Time) (
 			if other, ok := strings.CutPrefix(tag, tagWith); ok {
 				l.With[id] = append(l.With[id], other)
 			} else if tag == tagBackup {
-				l.Backups = append(l.Backups, muster.VolumeBackup{ID: id, At: one.Time.UTC()})
+				b := muster.VolumeBackup{ID: id, At: one.Time.UTC(), VolumeID: volumeIDIn(one.Tags)}
+				l.Backups = append(l.Backups, b)
 			} else if tag == tagDraft {
 				l.Drafts = append(l.Drafts, id)
 			}
@@ -55,6 +56,15 @@ func (s *Session) Snapshots(ctx context.Context, volume string, now time.Time) (
 	}
 	NewestFirst(l.Backups, now)
 	return l, nil
+}
+
+func volumeIDIn(tags []string) string {
+	for _, tag := range tags {
+		if id, ok := strings.CutPrefix(tag, tagVolume); ok && muster.IsVolumeID(id) {
+			return id
+		}
+	}
+	return ""
 }
 
 // NewestFirst sorts backups. Backups from the future come last: the clock has been set back since they were made.

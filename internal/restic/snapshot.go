@@ -20,7 +20,8 @@ import (
 const (
 	tagBackup = "muster"
 	tagDraft  = "muster-draft"
-	tagWith   = "muster-with:" // and the name of a volume
+	tagWith   = "muster-with:"   // and the name of a volume
+	tagVolume = "muster-volume:" // and the id of the volume
 )
 
 const idDigits = 8
@@ -81,6 +82,8 @@ type Source struct {
 	Draft  bool     // it is never restored, and only makes the next snapshot fast
 	Parent string   // id of a snapshot whose unchanged files are not read again; empty: the newest
 	With   []string // the other volumes that are backed up at the same moment
+	// VolumeID is the id of the volume; empty: it has none.
+	VolumeID string
 	// IgnoreInodes takes a file for unchanged if it has the size and the time of modification that it has in Parent.
 	IgnoreInodes bool
 }
@@ -95,6 +98,9 @@ func (s *Session) Backup(ctx context.Context, from Source) (b muster.VolumeBacku
 	args := []string{"backup", "--json", "--host", "muster", "--tag", tag, "--time", b.At.Format(time.DateTime)}
 	if from.Parent != "" {
 		args = append(args, "--parent", from.Parent)
+	}
+	if from.VolumeID != "" {
+		args = append(args, "--tag", tagVolume+from.VolumeID)
 	}
 	if from.IgnoreInodes {
 		args = append(args, "--ignore-inode", "--ignore-ctime")

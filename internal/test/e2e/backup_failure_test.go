@@ -21,6 +21,9 @@ func TestBackups_AFailedOneFreesItsSpace(t *testing.T) {
 	volume := s.deployIdle()
 	command(t, "sh", "-c", "echo precious >"+volume+"/rows")
 	s.backUp("notes")
+	if list := s.restic("snapshots"); !strings.Contains(list, "muster-volume:") {
+		t.Errorf("the backup does not name the id of its volume: %s", list)
+	}
 	before := s.used()
 	failsAndFrees := func() {
 		t.Helper()

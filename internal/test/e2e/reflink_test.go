@@ -96,21 +96,34 @@ func TestReflinks_CloneOnlyWhatHasChanged(t *testing.T) {
 const changeLargeFile = `cd /data; n=100000
 while :; do n=$((n+1)); echo $n 1<>large; echo $n 1<>z; usleep 20000; done`
 
+// mebibytesRead returns how much a process and its ended children have read.
+func mebibytesRead(t *testing.T, pid int) (n int) {
+	if _, err := fmt.Sscanf(command(t, "cat", fmt.Sprintf("/proc/%d/io", pid)), "rchar: %d", &n); err != nil {
+		t.Fatal(err)
+	}
+	return n >> 20
+}
+
 func TestBackups_WithReflinksResticRunsAfterThePause(t *testing.T) {
 	s := &backupSite{target: t.TempDir()}
 	s.appSite = newAppSite(t, 1, "--volume-backup-to", s.target)
 	volumes := s.light[0].state + "/volumes"
 	defer mountXFS(t, volumes)()
 	s.key = s.createKey()
+	large := load.Size(2, 1024)
 	s.mustCLI("deploy", "notes", "--volume", "notes:/data", "--user", "0", "--type", "MICRO", "--stable-for", "0s",
 		"--wait", "--", "sh", "-c", changeLargeFile)
 	command(t, "sh", "-ec", fmt.Sprintf(`cd %s/notes; head -c %dM /dev/urandom >>large
-		echo old >same; touch -d @1 same; echo still >still`, volumes, load.Size(2, 1024)))
+		echo old >same; touch -d @1 same; echo still >still; truncate -s 20M still`, volumes, large))
 	s.backUp("notes")
 
 	command(t, "sh", "-ec", "cd "+volumes+"/notes; echo new >same; touch -d @1 same")
 	out := t.TempDir()
+	before := mebibytesRead(t, s.light[0].agent.Process.Pid)
 	id := s.backUp("notes")
+	if read := mebibytesRead(t, s.light[0].agent.Process.Pid) - before; read < large || read >= large+20 {
+		t.Errorf("the backup has read %d MiB, and the changed files have %d MiB", read, large)
+	}
 	if said := s.restic("restore", id, "--target", out); !strings.Contains(said, ".backup-copy") {
 		t.Errorf("the backup is not of a clone: %s", said)
 	}
@@ -119,7 +132,7 @@ func TestBackups_WithReflinksResticRunsAfterThePause(t *testing.T) {
 	if second == 0 || first != second && first != second+1 {
 		t.Errorf("the counts %d and %d are not from one moment", first, second)
 	}
-	if got := command(t, "sh", "-c", "cd "+out+"/notes; cat same still; stat -c %Y same"); got != "new\nstill\n1\n" {
+	if got := command(t, "sh", "-c", "cd "+out+"/notes; head -qn1 same still; stat -c %Y same"); got != "new\nstill\n1\n" {
 		t.Errorf("a change that kept size and time is restored as %q", got)
 	}
 	if _, err := os.Stat(volumes + "/.backup-copy"); err == nil {

@@ -67,7 +67,7 @@ func (t *term) fetchMissingFiles(ctx context.Context) {
 	}
 }
 
-// repairFiles periodically replaces missing files, and records those that remain lost, until ctx ends.
+// repairFiles periodically replaces missing files, and records the lost ones, until ctx ends.
 func (t *term) repairFiles(ctx context.Context) error {
 	for pause(ctx, t.filesEvery()) {
 		needs := t.neededFiles()
@@ -94,7 +94,7 @@ type lostFiles struct {
 	folders []*scrub.Folder
 
 	mu      sync.Mutex
-	objects scrub.Needs // those that the last repair has tried to complete
+	objects scrub.Needs // incomplete before the last repair
 	since   time.Time
 }
 

@@ -42,8 +42,8 @@ type named struct {
 	path string
 }
 
-// New returns a copy that does not exist yet. The parent of to must exist, and nobody else may write there. The caller
-// deletes the copy.
+// New returns a copy that does not exist yet. The parent of to must exist, and be writable by no other user.
+// The caller deletes the copy.
 func New(from, to string) *Copy { return &Copy{from: from, to: to} }
 
 // Update makes the copy equal to the original, and returns the number of files that it had to create.

@@ -1,7 +1,7 @@
 // Package reflink copies a directory tree by reflinks: the copies share the blocks of the originals until these are
 // overwritten. XFS and Btrfs can do that.
 //
-// A Copy can be updated, which looks at each file but clones only those that have changed. After an update during which
+// A Copy can be updated, which looks at each file but clones only the changed ones. After an update during which
 // nothing was written, the copy equals the original: content, owners, modes, times of modification, extended attributes
 // and hard links. Sockets are left out. No symbolic link is followed, also if one replaces a directory meanwhile.
 //

@@ -131,7 +131,7 @@ func setModified(path string, at unix.Timespec) error {
 	return unix.UtimesNanoAt(unix.AT_FDCWD, path, []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW)
 }
 
-// copyExtendedAttributes also removes those that only the copy has, such as an inherited access control list.
+// copyExtendedAttributes also removes surplus ones from the copy, such as an inherited access control list.
 func (o *original) copyExtendedAttributes(to string) error {
 	wanted, err := attributeNames(unix.Listxattr, o.path())
 	if err != nil {

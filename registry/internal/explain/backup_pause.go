@@ -21,14 +21,15 @@ func (p LongPause) String() string {
 		p.Name, p.Paused.Round(100*time.Millisecond), phrase.Span(p.Limit))
 }
 
-// LongPauses returns the volumes with a schedule that are outgrowing their pause. A view with a scope has none.
+// LongPauses returns the volumes with an app or a schedule that are outgrowing their pause.
+// A view with a scope has none.
 func LongPauses(v state.View) (found []LongPause) {
 	for o := range v.VolumeRecords() {
 		limit := muster.DefaultBackupPause
 		if a := v.AppAt(o.App); a != nil {
 			limit = a.Backup.Policy().Pause
 		}
-		if v.Scope.All() && o.Every > 0 && limit > 0 && o.Paused > limit/2 {
+		if v.Scope.All() && (o.Every > 0 || o.App != "") && limit > 0 && o.Paused > limit/2 {
 			found = append(found, LongPause{o, limit})
 		}
 	}

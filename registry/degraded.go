@@ -68,7 +68,7 @@ func (d *degradedReasons) node(n *muster.Node) {
 	for _, c := range n.Conditions {
 		switch {
 		case c.Notice:
-		case c.Object != "":
+		case c.Object != "" && c.Code != muster.MissingVolume: // muster why does not explain volumes
 			d.add(ofCondition, c.Code, c.Object)
 		default:
 			d.add(ofCondition, c.Code, string(n.ID))

@@ -14,10 +14,11 @@ import (
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/99designs/gqlgen/graphql/introspection"
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/graph/scalar"
 	gqlparser "github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
+
+	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/graph/scalar"
 )
 
 // region    ***************************** api!.gotpl *****************************
@@ -13527,7 +13528,8 @@ type ReportInstancesPayload {
 
 """
 A request of the server to an agent. Exactly one of ` + "`" + `log` + "`" + `, ` + "`" + `check` + "`" + ` and ` + "`" + `exec` + "`" + ` is set; if none is, the agent is too old
-for the request.
+for the request. An agent with the feature ` + "`" + `moved-port` + "`" + ` also gets requests with the id 0: it then fetches its
+assignments, and sends no response.
 """
 type AgentRequest {
   "The id of the request, which the response repeats."

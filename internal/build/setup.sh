@@ -17,7 +17,7 @@ shift
 build_packages=(gcc libc6-dev)
 node_packages=(systemd-container busybox-static e2fsprogs iproute2 nftables util-linux procps)
 quick_packages=(curl dbus postgresql restic systemd-sysv)
-ci_packages=(buildah caddy chromium chromium-headless-shell docker-registry haproxy musl-tools nats-server nginx
+ci_packages=(buildah caddy chromium-headless-shell docker-registry haproxy musl-tools nats-server nginx
 	prometheus redis-server skopeo strace xfsprogs)
 all_packages=(mmdebstrap openssh-server qemu-user-static rpm sudo)
 
@@ -172,7 +172,7 @@ tell_what_is_left_out() {
 			exit 1
 			;;
 		caddy) echo "setup: left out without it: the tests behind reverse proxies" >&2 ;;
-		chromium) echo "setup: left out without it: the console's test in a browser" >&2 ;;
+		chromium-headless-shell) echo "setup: left out without it: the console's test in a browser" >&2 ;;
 		nats-server) echo "setup: left out without it: the discovery feed in Debian's NATS server" >&2 ;;
 		nginx | haproxy | prometheus) echo "setup: left out without $package: the templates of examples/templates" >&2 ;;
 		nodejs) echo "setup: left out without it: the tests with JavaScript clients" >&2 ;;

@@ -28,8 +28,8 @@ type tab struct {
 	mu         sync.Mutex
 	complaints []string // exceptions, and what the content security policy has refused
 	requests   []string
-	newest     runtime.ExecutionContextID // that of the frame, if the page has one
-	onFrame    func(payload []byte)       // of a WebSocket; may be nil
+	newest     runtime.ExecutionContextID          // that of the frame, if the page has one
+	onFrame    func(socket string, payload []byte) // of a WebSocket; may be nil
 }
 
 func must(t testing.TB, err error) {
@@ -85,7 +85,7 @@ func (b *tab) record(event any) {
 		}
 	case *cdpnetwork.EventWebSocketFrameReceived:
 		if b.onFrame != nil {
-			b.onFrame(e.Response.PayloadData)
+			b.onFrame(string(e.RequestID), e.Response.PayloadData)
 		}
 	case *runtime.EventExecutionContextCreated:
 		b.newest = e.Context.ID

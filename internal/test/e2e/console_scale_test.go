@@ -38,7 +38,8 @@ func TestConsole_Scale(t *testing.T) {
 	c.populate(size)
 	b := newBrowser(t)
 	var received []int64
-	b.onFrame = func(payload []byte) {
+	var sockets []string
+	b.onFrame = func(socket string, payload []byte) {
 		var frame struct {
 			Payload struct {
 				Data struct {
@@ -48,7 +49,14 @@ func TestConsole_Scale(t *testing.T) {
 		}
 		_ = json.Unmarshal(payload, &frame) // other frames have none of these fields
 		for _, change := range frame.Payload.Data.Overview.Changes {
-			received = append(received, change.Revision)
+			// A socket that the page has given up can still carry changes. The next socket repeats them.
+			if !slices.Contains(sockets, socket) {
+				sockets = append(sockets, socket)
+				received = slices.DeleteFunc(received, func(revision int64) bool { return revision >= change.Revision })
+			}
+			if socket == sockets[len(sockets)-1] {
+				received = append(received, change.Revision)
+			}
 		}
 	}
 	link, began := c.link(), time.Now()

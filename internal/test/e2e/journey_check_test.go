@@ -83,6 +83,11 @@ type visitors struct {
 func (j *journey) startVisitors(p *project) {
 	transport := j.net.transport(laptop)
 	transport.DisableKeepAlives = true
+	transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, 3*time.Second) // a lost machine does not answer
+		defer cancel()
+		return j.net.dial(ctx, laptop, network, addr)
+	}
 	p.visitors = &visitors{port: p.webPort, http: &http.Client{Transport: transport, Timeout: 30 * time.Second}}
 	ctx, cancel := context.WithCancel(context.Background())
 	var writing sync.WaitGroup

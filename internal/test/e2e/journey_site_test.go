@@ -34,6 +34,8 @@ type machine struct {
 	name   string
 	number int
 	join   string // TOKEN@HOST; empty on the server's machine
+
+	beforeStart string // a script that runs after a boot, before the agent starts
 }
 
 // project is a web app with its database.
@@ -104,7 +106,7 @@ MUSTER_REPLACE_AFTER=%s
 END
 systemctl start muster-server`, shortLoss.heartbeat, shortLoss.unhealthy, shortLoss.replace))
 	}
-	m.Run(j.t, "systemctl", "start", "muster-agent")
+	m.Run(j.t, "sh", "-ec", m.beforeStart+"\nsystemctl start muster-agent")
 }
 
 // awaitAgent waits until a machine has registered in its present boot.
@@ -155,6 +157,21 @@ func (j *journey) muster(args ...string) string {
 		j.t.Fatalf("muster %s: %v: %s", strings.Join(args, " "), err, out)
 	}
 	return out
+}
+
+// refused runs a command that must fail with a text.
+func (j *journey) refused(text string, args ...string) {
+	j.t.Helper()
+	if out, err := j.try(args...); err == nil || !strings.Contains(out, text) {
+		j.t.Fatalf("muster %v should fail with %q: %v: %s", args, text, err, out)
+	}
+}
+
+func (j *journey) volumeOf(p *project) string {
+	j.t.Helper()
+	i, err := j.api.Instance(j.t.Context(), j.replicas(p.db)[0].InstanceID)
+	check(j.t, err)
+	return i.Volumes[0].Name
 }
 
 func (j *journey) projects() []*project { return []*project{j.shop, j.blog} }

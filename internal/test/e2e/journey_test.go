@@ -18,6 +18,7 @@ func TestJourney(t *testing.T) {
 	j.step("deploy", j.deployProjects)
 	j.step("update", j.updateShop)
 	j.step("a bad release", j.breakBlog)
+	j.step("slips with volumes", j.misuseVolumes)
 	j.step("logs", j.readLogs)
 	j.step("exec", j.runCommands)
 	if testing.Short() {
@@ -27,6 +28,7 @@ func TestJourney(t *testing.T) {
 	j.outage("power failure", func() { j.reboot(j.second, false) })
 	j.step("drain", j.drainFirstHost)
 	j.step("back up", j.backUpDatabases)
+	j.outage("a boot without the data disk", j.bootWithoutDisk)
 	j.outage("lose a host and recover", j.loseSecondHost)
 }
 
@@ -59,6 +61,12 @@ func (j *journey) breakBlog() {
 		j.t.Error("the deployment succeeded")
 	}
 	says(j.t, out, "DB is not set", "on release 1")
+}
+
+func (j *journey) misuseVolumes() {
+	volume := j.volumeOf(j.shop)
+	j.refused("shop/db", "volume", "remove", volume)
+	j.refused(":shared", "deploy", j.blog.db, "--volume", volume+":/data")
 }
 
 func (j *journey) readLogs() {
@@ -95,6 +103,23 @@ func (j *journey) backUpDatabases() {
 			return strings.Contains(j.muster("app", "show", p.db), "restorable, as of")
 		})
 	}
+}
+
+func (j *journey) bootWithoutDisk() {
+	p := j.projectWithDatabaseOn(j.second)
+	volume := j.volumeOf(p)
+	j.second.beforeStart = "mount -t tmpfs none /var/lib/muster/volumes" // as empty as a mount point
+	j.reboot(j.second, true)
+	j.second.beforeStart = ""
+	until(j.t, "why names the remedy", func() bool {
+		why, _ := j.try("why", p.db)
+		return strings.Contains(why, "mount -a")
+	})
+	j.refused("mount its disk", "volume", "backup", volume)
+	if created := j.second.Run(j.t, "ls", "/var/lib/muster/volumes"); created != "" {
+		j.t.Errorf("the node has created %s", created)
+	}
+	j.second.Run(j.t, "umount", "--lazy", "/var/lib/muster/volumes")
 }
 
 func (j *journey) loseSecondHost() {

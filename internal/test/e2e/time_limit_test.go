@@ -8,10 +8,10 @@ import (
 // idleMachine is the flag with which `make proof ONLY=latency` runs tests.
 const idleMachine = "idle"
 
-// timeLimit returns the promised time on an idle machine, and ten times as much on one that may do other work.
+// timeLimit returns the promised time on an idle machine, and the limit of all waits on one that does other work.
 func timeLimit(promised time.Duration) time.Duration {
 	if flag.Lookup(idleMachine).Value.String() == "true" {
 		return promised
 	}
-	return 10 * promised
+	return max(10*promised, waitLimit)
 }

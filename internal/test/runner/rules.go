@@ -26,24 +26,33 @@ func newRule(t tier, what, tests string, needs ...string) rule {
 	return rule{what, regexp.MustCompile("^(" + tests + ")$"), t, needs}
 }
 
-const e2e = "internal/test/e2e"
+const (
+	e2e     = "internal/test/e2e"
+	browser = "chromium-headless-shell"
+)
 
 // rules returns the rules. The first match counts. internal/build/setup.sh installs the programs for each tier.
 func rules() []rule {
 	return []rule{
 		newRule(quick, "command scripts and the journey", e2e+`\.Test(Scripts|Journey)`, "root"),
+		newRule(ci, "an installed package", e2e+`\.TestPackages_Native`, "root"),
+		newRule(all, "upgrades from the first release and of three servers", e2e+`\.TestUpgrade_.*`, "root"),
 		newRule(all, "the packaging matrix", e2e+`\.TestPackages_.*`, "root"),
 		newRule(ci, "backups of volumes in S3", e2e+`\.TestOCI_VolumeBackupsInS3`, "root", "weed"),
 		newRule(ci, "end-to-end scenarios", e2e+`\..*`, "root"),
 
-		newRule(ci, "the playground in a browser", `server/console/browsertest\..*`, "chromium"),
-		newRule(ci, "reverse proxies", `internal/proxytest\..*`, "nginx", "haproxy", "caddy", "traefik", "chromium"),
+		newRule(ci, "the playground in a browser", `server/console/browsertest\..*`, browser),
+		newRule(ci, "reverse proxies", `internal/proxytest\..*`, "nginx", "haproxy", "caddy", "traefik", browser),
 		newRule(ci, "templates in real programs", `cli/render/tooltest\..*`, "nginx", "haproxy", "promtool"),
 		newRule(ci, "backups in S3", `internal/backup/targettest\..*`, "weed"),
 		newRule(ci, "the feed in Debian's NATS", `registration/natstest\..*`, "nats-server"),
 		newRule(ci, "JavaScript clients", `graph/transport/audit\..*`, "node"),
 		newRule(ci, "the hosts of the tests", `internal/testhost\..*`, "root"),
+		newRule(ci, "the driver on booted hosts", `agent/nspawn\.Test(Systemd.*|Payload_BootsSystemd)`, "root"),
+		newRule(quick, "a take-over", `server\.TestSeveral_AnotherTakesOver`),
+		newRule(ci, "elections in real time", `server\.TestSeveral.*|registration\.TestCluster_.*`),
 
+		newRule(quick, "backups with restic", `internal/(compat/data\.TestBackup_OfAVolume|restic\..*)`, "restic"),
 		newRule(quick, "real instances, networks and file owners",
 			`(archive|registry/images|agent/(nspawn|nspawn/cgroup|network|image)|internal/test/isolate)\..*`, "root"),
 		newRule(quick, "mounted file systems",

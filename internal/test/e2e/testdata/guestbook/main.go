@@ -20,7 +20,8 @@ func main() {
 	if os.Getenv("DB") == "" {
 		log.Fatal("DB is not set")
 	}
-	db, err := sql.Open("postgres", "postgres://postgres@"+os.Getenv("DB")+"/postgres?sslmode=disable&connect_timeout=20")
+	db, err := sql.Open("postgres",
+		"postgres://postgres@"+os.Getenv("DB")+"/postgres?sslmode=disable&connect_timeout=20")
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -133,6 +133,11 @@ func (r *Registry) RemoveVolume(ctx context.Context, in muster.RemoveVolumeInput
 // checkRemovable refuses a volume that is in use, and a directory with files that is not the volume.
 func checkRemovable(v View, n *muster.Node, in *muster.RemoveVolumeInput) error {
 	if users := slices.Collect(volumeUsers(v, n.UID, in.Name)); len(users) > 0 {
+		apps := appPaths(appMountsOf(v, in.Name, ""))
+		if len(apps) > 0 && v.Scope.All() && replicaIn(v, users[0]) != nil { // the app would replace a terminated one
+			return muster.Errorf(muster.Conflict, "volume %s is used by the app %s, in %s: remove the app first",
+				in.Name, strings.Join(apps, ", "), listed(users))
+		}
 		return muster.Errorf(muster.Conflict,
 			"volume %s is used by %s: terminate these instances first; stopping them is not enough",
 			in.Name, listed(users))

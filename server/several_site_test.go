@@ -174,7 +174,8 @@ func (c *several) settle() (leader string) {
 func (c *several) follower() string {
 	leader := c.settle()
 	for _, s := range c.list() {
-		if s.Name != leader && s.Role != muster.ServerVoteOnly && s.Status == muster.ServerCurrent {
+		runs := c.all[s.Name].cancel != nil // a server is still listed as current just after its stop
+		if runs && s.Name != leader && s.Role != muster.ServerVoteOnly && s.Status == muster.ServerCurrent {
 			return s.Name
 		}
 	}

@@ -23,7 +23,7 @@ import (
 // releasedSchema is the schema of the first release.
 func releasedSchema(t *testing.T) *ast.Schema {
 	t.Helper()
-	text := read(t, "../internal/compat/baseline/schema.graphqls")
+	text := read(t, "testdata/fc9f5b7/schema.graphqls")
 	schema, err := gqlparser.LoadSchema(&ast.Source{Name: "released", Input: text})
 	if err != nil {
 		t.Fatal(err)
@@ -78,9 +78,18 @@ func alone(document *ast.QueryDocument, o *ast.OperationDefinition) string {
 
 // Each operation that the first release had can be sent to a server of it, without the fields that came later.
 func TestOperations_AreTakenByTheFirstRelease(t *testing.T) {
-	schema := releasedSchema(t)
+	checkOperationsAgainst(t, "testdata/fc9f5b7")
+}
+
+func TestOperations_AreTakenByTheLastRelease(t *testing.T) {
+	checkOperationsAgainst(t, "../internal/compat/baseline")
+}
+
+// checkOperationsAgainst takes a directory with the schema and the operations of a release.
+func checkOperationsAgainst(t *testing.T, dir string) {
+	schema := gqlparser.MustLoadSchema(&ast.Source{Input: read(t, dir+"/schema.graphqls")})
 	present := operationsIn(t, "operations.graphql")
-	released := operationsIn(t, "../internal/compat/baseline/operations.graphql")
+	released := operationsIn(t, dir+"/operations.graphql")
 	reduced := 0
 	for _, o := range present.Operations {
 		if released.Operations.ForName(o.Name) == nil {

@@ -1,5 +1,5 @@
 # For those who run golangci-lint in their editor. What CI asks for is
-# `make lint`: gofumpt, go vet, staticcheck and internal/deptest.
+# `make lint`: gofumpt, go vet, staticcheck and internal/test/deptest.
 version: "2"
 linters:
   default: none

@@ -17,7 +17,7 @@ VCS := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
 # Where goroutines matter; real instances are slow under the race detector and
 # have their own tests.
 RACE := ./agent/artifact ./agent/check ./agent/deploy ./agent/network ./agent/proc ./cli/render ./client/... ./graph/... \
-	./internal/simulation ./registration ./registry/... ./server
+	./internal/test/simulation ./registration ./registry/... ./server
 
 .PHONY: help setup run build install package man test test-all test-v2 test-upgrade test-packages test-images test-console proof race fuzz soak bench bench-peers bench-growth lint generate check compat clean
 
@@ -101,7 +101,7 @@ fuzz: ## run each fuzz target for FUZZTIME (10s)
 soak: ## the long version: each fuzz target for 1m, 1,000 seeds of the simulation, random properties, the race tests 10 times
 	@internal/build/setup.sh ci
 	@internal/build/fuzz.sh $(or $(FUZZTIME),60s)
-	go test ./internal/simulation -run='TestSimulation$$' -timeout=3h -simulation.seeds=$(or $(SEEDS),1000)
+	go test ./internal/test/simulation -run='TestSimulation$$' -timeout=3h -simulation.seeds=$(or $(SEEDS),1000)
 	RAPID_CHECKS=5000 go test -count=1 -timeout=3h $$(git grep -l '"pgregory.net/rapid"' '*_test.go' | xargs dirname | sort -u | sed 's|^|./|')
 	go test -race -count=10 -timeout=2h $(RACE)
 
@@ -122,9 +122,9 @@ lint: ## formatting, vet, staticcheck and the rules of the house
 	if [ -n "$$unformatted" ]; then echo "not formatted: run \`go tool gofumpt -w\` on:" $$unformatted; exit 1; fi
 	go vet ./...
 	go tool staticcheck ./...
-	go -C internal/bench/peers vet .
-	cd internal/bench/peers && "$$(go -C ../../.. tool -n staticcheck)" .
-	go test ./internal/deptest
+	go -C internal/test/bench/peers vet .
+	cd internal/test/bench/peers && "$$(go -C ../../../.. tool -n staticcheck)" .
+	go test ./internal/test/deptest
 
 generate: ## write the generated code anew: gqlgen, genqlient, muster-init, the console, the JavaScript clients of tests
 	@internal/build/setup.sh generate

@@ -1,4 +1,4 @@
-# gqlgen binds schema.graphqls to the structs of the root package: one struct
+# gqlgen binds schema.graphqls to the structs of package model: one struct
 # from the database to the API. Run `make generate` after a change of either.
 schema:
   - schema.graphqls
@@ -16,7 +16,7 @@ resolver:
   preserve_resolver: true
   omit_template_comment: true
 autobind:
-  - github.com/muster-cloud/muster
+  - github.com/muster-cloud/muster/model
 skip_validation: true
 skip_mod_tidy: true
 omit_gqlgen_version_in_file_notice: true
@@ -25,13 +25,13 @@ models:
   ID:
     model:
       - github.com/99designs/gqlgen/graphql.ID
-      - github.com/muster-cloud/muster.NodeID
-      - github.com/muster-cloud/muster.NodeUID
-      - github.com/muster-cloud/muster.InstanceID
-      - github.com/muster-cloud/muster.KeyID
-      - github.com/muster-cloud/muster.TokenID
-      - github.com/muster-cloud/muster.ServiceID
-      - github.com/muster-cloud/muster.AppID
+      - github.com/muster-cloud/muster/model.NodeID
+      - github.com/muster-cloud/muster/model.NodeUID
+      - github.com/muster-cloud/muster/model.InstanceID
+      - github.com/muster-cloud/muster/model.KeyID
+      - github.com/muster-cloud/muster/model.TokenID
+      - github.com/muster-cloud/muster/model.ServiceID
+      - github.com/muster-cloud/muster/model.AppID
   Int:
     model: github.com/99designs/gqlgen/graphql.Int
   Int64:
@@ -47,25 +47,25 @@ models:
   Bytes:
     model: github.com/muster-cloud/muster/graph/scalar.Bytes
   ErrorCode:
-    model: github.com/muster-cloud/muster.Code
+    model: github.com/muster-cloud/muster/model.Code
   HealthChange:
-    model: github.com/muster-cloud/muster.Event
+    model: github.com/muster-cloud/muster/model.Event
     fields:
       kind: {fieldName: ObjectKind}
   NodeChange:
-    model: github.com/muster-cloud/muster.Event
+    model: github.com/muster-cloud/muster/model.Event
     fields:
       kind: {fieldName: ObjectKind}
   InstanceChange:
-    model: github.com/muster-cloud/muster.Event
+    model: github.com/muster-cloud/muster/model.Event
     fields:
       kind: {fieldName: ObjectKind}
   ServiceChange:
-    model: github.com/muster-cloud/muster.Event
+    model: github.com/muster-cloud/muster/model.Event
     fields:
       kind: {fieldName: ObjectKind}
   AppChange:
-    model: github.com/muster-cloud/muster.Event
+    model: github.com/muster-cloud/muster/model.Event
     fields:
       kind: {fieldName: ObjectKind}
   Why:
@@ -77,7 +77,7 @@ models:
     fields:
       why: {resolver: true}
   State:
-    model: github.com/muster-cloud/muster.PastState
+    model: github.com/muster-cloud/muster/model.PastState
   App:
     fields:
       why: {resolver: true}
@@ -86,37 +86,37 @@ models:
       backupPolicy: {resolver: true}
       volumeRecords: {resolver: true}
   VolumeDirectoryInput:
-    model: github.com/muster-cloud/muster.VolumeDirectory
+    model: github.com/muster-cloud/muster/model.VolumeDirectory
   VolumeBackupInput:
-    model: github.com/muster-cloud/muster.VolumeBackup
+    model: github.com/muster-cloud/muster/model.VolumeBackup
   VolumeTaskResultInput:
-    model: github.com/muster-cloud/muster.VolumeTaskResult
+    model: github.com/muster-cloud/muster/model.VolumeTaskResult
   VolumeResultInput:
-    model: github.com/muster-cloud/muster.VolumeResult
+    model: github.com/muster-cloud/muster/model.VolumeResult
   ReleaseSpec:
-    model: github.com/muster-cloud/muster.DeployServiceInput
+    model: github.com/muster-cloud/muster/model.DeployServiceInput
   RegistrationChange:
-    model: github.com/muster-cloud/muster.Event
+    model: github.com/muster-cloud/muster/model.Event
     fields:
       kind: {fieldName: ObjectKind}
       registration: {fieldName: Entry}
   Registration:
-    model: github.com/muster-cloud/muster.Entry
+    model: github.com/muster-cloud/muster/model.Entry
     fields:
       ttl: {resolver: true}
       stale: {resolver: true}
   LoginRegistryInput:
-    model: github.com/muster-cloud/muster.RegistryLogin
+    model: github.com/muster-cloud/muster/model.RegistryLogin
   PublishInput:
-    model: github.com/muster-cloud/muster.Published
+    model: github.com/muster-cloud/muster/model.Published
   CheckInput:
-    model: github.com/muster-cloud/muster.Check
+    model: github.com/muster-cloud/muster/model.Check
   CheckResultInput:
-    model: github.com/muster-cloud/muster.CheckResult
+    model: github.com/muster-cloud/muster/model.CheckResult
   RestartPolicyInput:
-    model: github.com/muster-cloud/muster.RestartPolicy
+    model: github.com/muster-cloud/muster/model.RestartPolicy
   RegistrationSpecInput:
-    model: github.com/muster-cloud/muster.RegistrationSpec
+    model: github.com/muster-cloud/muster/model.RegistrationSpec
   Service:
     fields:
       why: {resolver: true}
@@ -130,26 +130,26 @@ models:
       unhealthyBecause: {resolver: true}
       changes: {resolver: true}
   LabelNodeInput:
-    model: github.com/muster-cloud/muster.LabelInput
+    model: github.com/muster-cloud/muster/model.LabelInput
   LabelInstanceInput:
-    model: github.com/muster-cloud/muster.LabelInput
+    model: github.com/muster-cloud/muster/model.LabelInput
   AnswerAgentRequestInput:
-    model: github.com/muster-cloud/muster.AgentAnswerInput
+    model: github.com/muster-cloud/muster/model.AgentAnswerInput
   VolumeMountInput:
-    model: github.com/muster-cloud/muster.VolumeMount
+    model: github.com/muster-cloud/muster/model.VolumeMount
   HeartbeatPayload:
-    model: github.com/muster-cloud/muster.Beat
+    model: github.com/muster-cloud/muster/model.Beat
   Brake:
-    model: github.com/muster-cloud/muster.Condition
+    model: github.com/muster-cloud/muster/model.Condition
     fields:
       state: {fieldName: Status}
       releasesAt: {fieldName: Until}
   KeyScopeInput:
-    model: github.com/muster-cloud/muster.KeyScope
+    model: github.com/muster-cloud/muster/model.KeyScope
   JoinNodePayload:
-    model: github.com/muster-cloud/muster.Joined
+    model: github.com/muster-cloud/muster/model.Joined
   RenewCertificatePayload:
-    model: github.com/muster-cloud/muster.Certificates
+    model: github.com/muster-cloud/muster/model.Certificates
   AccessKey:
     fields:
       status: {resolver: true}

@@ -14,10 +14,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/model"
 )
 
 // DefaultListen is the default address for nudges.
@@ -39,28 +39,28 @@ type Options struct {
 	// is known.
 	OtherServer bool
 
-	ID       muster.NodeID // default the hostname
-	Listen   string        // address and port for nudges; default DefaultListen
-	Listener net.Listener  // used instead of listening on Listen; Run closes it; default none
+	ID       model.NodeID // default the hostname
+	Listen   string       // address and port for nudges; default DefaultListen
+	Listener net.Listener // used instead of listening on Listen; Run closes it; default none
 	// Locate returns the address and port to listen on, instead of Listen. It is called before each registration and
 	// heartbeat, and may update the server in Credentials. When the address or the server's use of TLS changes, the
 	// node registers again. Default none.
 	Locate        func(context.Context) string
-	Advertise     string          // IP address where the node is reached; default that of Listen
-	AdvertisePort int             // port where the node is reached; default that of Listen
-	CPUs          int             // offered to instances; default the host's
-	MemoryMB      int             // offered to instances, MiB; default the host's minus a tenth, at least 256
-	Role          muster.NodeRole // default COMPUTE
-	Labels        muster.Map      // default none
-	Version       string          // of the agent; default empty
-	BootID        string          // of the host's present boot; default from /proc
-	Grace         time.Duration   // time for an instance to stop before it is killed; default 10 s
-	Parallel      int             // maximum number of launches, stops and removals at a time; default 4
-	Interval      time.Duration   // between heartbeats until the registry sets another; default 10 s
-	Ready         func(net.Addr)  // called with the address once nudges are accepted, and after changes; default none
-	Reached       failpoint.Hook  // called at each step of the work on a machine, for tests; default none
-	Random        func() float64  // 0 to 1, varies intervals and pauses; safe for concurrent use; default math/rand/v2
-	Logger        *slog.Logger    // default none
+	Advertise     string         // IP address where the node is reached; default that of Listen
+	AdvertisePort int            // port where the node is reached; default that of Listen
+	CPUs          int            // offered to instances; default the host's
+	MemoryMB      int            // offered to instances, MiB; default the host's minus a tenth, at least 256
+	Role          model.NodeRole // default COMPUTE
+	Labels        model.Map      // default none
+	Version       string         // of the agent; default empty
+	BootID        string         // of the host's present boot; default from /proc
+	Grace         time.Duration  // time for an instance to stop before it is killed; default 10 s
+	Parallel      int            // maximum number of launches, stops and removals at a time; default 4
+	Interval      time.Duration  // between heartbeats until the registry sets another; default 10 s
+	Ready         func(net.Addr) // called with the address once nudges are accepted, and after changes; default none
+	Reached       failpoint.Hook // called at each step of the work on a machine, for tests; default none
+	Random        func() float64 // 0 to 1, varies intervals and pauses; safe for concurrent use; default math/rand/v2
+	Logger        *slog.Logger   // default none
 
 	// AlternatePort is the port to which the agent moves when a service is to be published at the port on which it
 	// listens. Later starts with this option listen there too. Default none: the service is refused.
@@ -96,48 +96,48 @@ type state struct {
 	// otherCluster reports that the server does not know the node's key; see refusedByOther.
 	otherCluster bool
 	interval     time.Duration
-	desired      *muster.Assignments          // the last assignments; nil: not fetched yet
-	fetched      time.Time                    // when desired was fetched
-	told         *muster.Assignments          // the last assignments that services received; nil: none yet
-	busy         map[string]step              // steps in progress, by disk
-	failed       map[string]string            // why a launch could not be attempted, by machine
-	pulls        map[string]pull              // downloads of images, by the machine that waits
-	remove       map[string]bool              // machines that the registry has named as terminated
-	revive       map[string]bool              // machines to start again; see identity.Revive
-	past         map[string]bool              // machines that had ended before this agent started and stay ended
-	preparing    bool                         // a launch by an earlier agent is still in progress
-	looking      bool                         // lookAgain runs
-	removing     bool                         // volumes are being removed
-	disks        map[string]diskFigure        // of running machines
-	accepted     *muster.ReportInstancesInput // the last report that the registry accepted; nil: unknown
+	desired      *model.Assignments          // the last assignments; nil: not fetched yet
+	fetched      time.Time                   // when desired was fetched
+	told         *model.Assignments          // the last assignments that services received; nil: none yet
+	busy         map[string]step             // steps in progress, by disk
+	failed       map[string]string           // why a launch could not be attempted, by machine
+	pulls        map[string]pull             // downloads of images, by the machine that waits
+	remove       map[string]bool             // machines that the registry has named as terminated
+	revive       map[string]bool             // machines to start again; see identity.Revive
+	past         map[string]bool             // machines that had ended before this agent started and stay ended
+	preparing    bool                        // a launch by an earlier agent is still in progress
+	looking      bool                        // lookAgain runs
+	removing     bool                        // volumes are being removed
+	disks        map[string]diskFigure       // of running machines
+	accepted     *model.ReportInstancesInput // the last report that the registry accepted; nil: unknown
 	sequence     int64
-	taken        int64              // sequence of accepted; 0: it came with a registration
-	usage        *muster.UsageInput // the last measurement; nil: none yet
-	peers        *muster.Peers      // the last ones; nil: not fetched yet
-	peersTag     string             // from the answer to the last heartbeat
-	hangUp       func()             // closes the connection for the registry's requests; nil: there is none
+	taken        int64             // sequence of accepted; 0: it came with a registration
+	usage        *model.UsageInput // the last measurement; nil: none yet
+	peers        *model.Peers      // the last ones; nil: not fetched yet
+	peersTag     string            // from the answer to the last heartbeat
+	hangUp       func()            // closes the connection for the registry's requests; nil: there is none
 	// conditions are the node's problems, by the part of the agent that has found them.
-	conditions map[string][]muster.NodeConditionInput
-	results    map[taskID]muster.VolumeTaskResult // of the assigned tasks that have ended
-	records    serviceRecords                     // from the last assignments, or from an earlier agent
+	conditions map[string][]model.NodeConditionInput
+	results    map[taskID]model.VolumeTaskResult // of the assigned tasks that have ended
+	records    serviceRecords                    // from the last assignments, or from an earlier agent
 }
 
 // New returns an agent. Run starts its work. INVALID: a required option is missing.
 func New(o Options) (*Agent, error) {
 	switch {
 	case o.Driver == nil:
-		return nil, muster.InvalidField("driver", "it is missing; the agent runs instances with it")
+		return nil, model.InvalidField("driver", "it is missing; the agent runs instances with it")
 	case o.Registry == nil:
-		return nil, muster.InvalidField("registry", "it is missing; the agent registers the node there")
+		return nil, model.InvalidField("registry", "it is missing; the agent registers the node there")
 	case o.StateDir == "":
-		return nil, muster.InvalidField("stateDir",
+		return nil, model.InvalidField("stateDir",
 			"it is empty; set the directory of the agent's state with --state-dir")
 	}
 	if o.Listen == "" {
 		o.Listen = DefaultListen
 	}
 	if o.Role == "" {
-		o.Role = muster.Compute
+		o.Role = model.Compute
 	}
 	if o.Grace <= 0 {
 		o.Grace = 10 * time.Second
@@ -164,7 +164,7 @@ func New(o Options) (*Agent, error) {
 		state: state{
 			interval: o.Interval,
 			busy:     map[string]step{}, failed: map[string]string{},
-			pulls: map[string]pull{}, results: map[taskID]muster.VolumeTaskResult{},
+			pulls: map[string]pull{}, results: map[taskID]model.VolumeTaskResult{},
 			remove: map[string]bool{}, revive: map[string]bool{},
 		},
 	}

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestAgent_GoesOnWhenItsDiskIsFull(t *testing.T) {
@@ -44,7 +44,7 @@ func TestAgent_OneAStateDirectory(t *testing.T) {
 		a := w.start()
 		b := w.start()
 		<-b.ended
-		if muster.CodeOf(b.err) != muster.Conflict || !strings.Contains(b.err.Error(), w.dir) {
+		if model.CodeOf(b.err) != model.Conflict || !strings.Contains(b.err.Error(), w.dir) {
 			t.Errorf("the second ended with %v", b.err)
 		}
 		a.stop()
@@ -81,7 +81,7 @@ func TestNew_SaysWhatIsMissing(t *testing.T) {
 		o := full
 		less(&o)
 		_, err := agent.New(o)
-		if own, ok := err.(*muster.Error); !ok || own.Field != field {
+		if own, ok := err.(*model.Error); !ok || own.Field != field {
 			t.Errorf("without %s: %v", field, err)
 		}
 	}
@@ -93,12 +93,12 @@ func TestNew_SaysWhatIsMissing(t *testing.T) {
 func TestAgent_NeedsToKnowWhereItIsReached(t *testing.T) {
 	host := drivertest.NewHost()
 	defer host.Close()
-	for listen, code := range map[string]muster.Code{"0.0.0.0:0": muster.Invalid, "127.0.0.1:99999": muster.Internal} {
+	for listen, code := range map[string]model.Code{"0.0.0.0:0": model.Invalid, "127.0.0.1:99999": model.Internal} {
 		a, err := agent.New(agent.Options{Driver: drivertest.NewFake(host), Registry: newCloud(), StateDir: t.TempDir(), Listen: listen})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := a.Run(t.Context()); muster.CodeOf(err) != code || err == nil {
+		if err := a.Run(t.Context()); model.CodeOf(err) != code || err == nil {
 			t.Errorf("%s: %v", listen, err)
 		}
 	}

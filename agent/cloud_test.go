@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // cloud is a registry of one node in memory, which also judges what the agent
@@ -23,40 +23,40 @@ type cloud struct {
 	birth      string // the token that it registers with
 	known      bool
 	sequence   int64
-	instances  map[muster.InstanceID]*wish
+	instances  map[model.InstanceID]*wish
 	interval   time.Duration
 	fail       func(call string) error // nil, or what a call fails with
 	calls      map[string][]time.Time
-	registered []muster.RegisterNodeInput
-	reports    []muster.ReportInstancesInput // those that were taken
-	named      map[string]bool               // machines that were named as terminated
-	lost       bool                          // reports are taken and the answers get lost
-	hidden     bool                          // it neither wants nor names anything
-	hid        int64                         // the revision at which that last changed
-	doomed     []string                      // volumes that are to be removed
+	registered []model.RegisterNodeInput
+	reports    []model.ReportInstancesInput // those that were taken
+	named      map[string]bool              // machines that were named as terminated
+	lost       bool                         // reports are taken and the answers get lost
+	hidden     bool                         // it neither wants nor names anything
+	hid        int64                        // the revision at which that last changed
+	doomed     []string                     // volumes that are to be removed
 	faults     []string
-	confirming func(muster.ReportInstancesInput) // judges each report; nil: nobody does
+	confirming func(model.ReportInstancesInput) // judges each report; nil: nobody does
 
-	peers   muster.Peers
-	beat    muster.HeartbeatInput // the last one
-	asks    chan muster.AgentRequest
-	answers chan muster.AgentAnswerInput
+	peers   model.Peers
+	beat    model.HeartbeatInput // the last one
+	asks    chan model.AgentRequest
+	answers chan model.AgentAnswerInput
 }
 
 // wish is an instance as the registry has it.
 type wish struct {
-	muster.Assignment
+	model.Assignment
 	since  int64 // the revision that last changed what is desired
-	status muster.InstanceStatus
-	seen   muster.InstanceReportInput
+	status model.InstanceStatus
+	seen   model.InstanceReportInput
 	drains time.Time // until when
 }
 
 func newCloud() *cloud {
 	return &cloud{
 		epoch: "e1", revision: 1, interval: 10 * time.Second,
-		instances: map[muster.InstanceID]*wish{}, calls: map[string][]time.Time{}, named: map[string]bool{},
-		asks: make(chan muster.AgentRequest), answers: make(chan muster.AgentAnswerInput, 10),
+		instances: map[model.InstanceID]*wish{}, calls: map[string][]time.Time{}, named: map[string]bool{},
+		asks: make(chan model.AgentRequest), answers: make(chan model.AgentAnswerInput, 10),
 	}
 }
 
@@ -68,17 +68,17 @@ func (c *cloud) called(name string) error {
 	return nil
 }
 
-func (c *cloud) knows(uid muster.NodeUID, incarnation int64) error {
+func (c *cloud) knows(uid model.NodeUID, incarnation int64) error {
 	switch {
 	case !c.known || uid != c.node.UID || incarnation > c.node.Incarnation:
-		return muster.Errorf(muster.UnknownNode, "register again")
+		return model.Errorf(model.UnknownNode, "register again")
 	case incarnation < c.node.Incarnation:
-		return muster.Errorf(muster.Superseded, "stop")
+		return model.Errorf(model.Superseded, "stop")
 	}
 	return nil
 }
 
-func (c *cloud) RegisterNode(_ context.Context, in muster.RegisterNodeInput) (*client.Registration, error) {
+func (c *cloud) RegisterNode(_ context.Context, in model.RegisterNodeInput) (*client.Registration, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.called("RegisterNode"); err != nil {
@@ -94,7 +94,7 @@ func (c *cloud) RegisterNode(_ context.Context, in muster.RegisterNodeInput) (*c
 	}
 	c.birth = in.BirthToken
 	if in.Incarnation < c.node.Incarnation {
-		return nil, muster.Errorf(muster.Superseded, "stop")
+		return nil, model.Errorf(model.Superseded, "stop")
 	}
 	c.node.ID, c.node.Incarnation, c.known, c.sequence = in.ID, in.Incarnation, true, 0
 	c.registered = append(c.registered, in)
@@ -106,7 +106,7 @@ func (c *cloud) RegisterNode(_ context.Context, in muster.RegisterNodeInput) (*c
 	}, nil
 }
 
-func (c *cloud) Heartbeat(_ context.Context, in muster.HeartbeatInput) (*muster.Beat, error) {
+func (c *cloud) Heartbeat(_ context.Context, in model.HeartbeatInput) (*model.Beat, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.called("Heartbeat"); err != nil {
@@ -116,10 +116,10 @@ func (c *cloud) Heartbeat(_ context.Context, in muster.HeartbeatInput) (*muster.
 		return nil, err
 	}
 	c.beat = in
-	return &muster.Beat{NextBeatIn: c.interval, Epoch: c.epoch, DesiredRevision: c.desired(), ReportSequence: c.sequence, Peers: c.peers.Tag}, nil
+	return &model.Beat{NextBeatIn: c.interval, Epoch: c.epoch, DesiredRevision: c.desired(), ReportSequence: c.sequence, Peers: c.peers.Tag}, nil
 }
 
-func (c *cloud) Assignments(_ context.Context, uid muster.NodeUID, incarnation int64) (*muster.Assignments, error) {
+func (c *cloud) Assignments(_ context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.called("Assignments"); err != nil {
@@ -128,21 +128,21 @@ func (c *cloud) Assignments(_ context.Context, uid muster.NodeUID, incarnation i
 	if err := c.knows(uid, incarnation); err != nil {
 		return nil, err
 	}
-	a := &muster.Assignments{Epoch: c.epoch, DesiredRevision: c.desired(), Subnet: "10.213.7.0/24", RemoveVolumes: c.doomed}
+	a := &model.Assignments{Epoch: c.epoch, DesiredRevision: c.desired(), Subnet: "10.213.7.0/24", RemoveVolumes: c.doomed}
 	for _, id := range slices.Sorted(maps.Keys(c.instances)) {
 		w := c.instances[id]
-		if w.status == muster.Terminated || c.hidden {
+		if w.status == model.Terminated || c.hidden {
 			continue
 		}
 		one := w.Assignment
 		one.Drain = max(time.Until(w.drains), 0)
-		one.Ended = w.Desired == muster.WantRunning && (w.status == muster.Stopped || w.status == muster.Failed)
+		one.Ended = w.Desired == model.WantRunning && (w.status == model.Stopped || w.status == model.Failed)
 		a.Instances = append(a.Instances, &one)
 	}
 	return a, nil
 }
 
-func (c *cloud) Peers(_ context.Context, uid muster.NodeUID, incarnation int64) (*muster.Peers, error) {
+func (c *cloud) Peers(_ context.Context, uid model.NodeUID, incarnation int64) (*model.Peers, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.called("Peers"); err != nil {
@@ -155,7 +155,7 @@ func (c *cloud) Peers(_ context.Context, uid muster.NodeUID, incarnation int64) 
 	return &peers, nil
 }
 
-func (c *cloud) ReportInstances(_ context.Context, in muster.ReportInstancesInput) ([]string, error) {
+func (c *cloud) ReportInstances(_ context.Context, in model.ReportInstancesInput) ([]string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.called("ReportInstances"); err != nil {
@@ -174,14 +174,14 @@ func (c *cloud) ReportInstances(_ context.Context, in muster.ReportInstancesInpu
 	}
 	remove := c.take(in.Instances, in.Epoch, in.AppliedRevision)
 	if c.lost {
-		return nil, muster.Errorf(muster.Unavailable, "the answer got lost")
+		return nil, model.Errorf(model.Unavailable, "the answer got lost")
 	}
 	return remove, nil
 }
 
 // take applies an inventory as the registry does.
-func (c *cloud) take(reports []muster.InstanceReportInput, epoch string, applied int64) (remove []string) {
-	there := map[muster.InstanceID]bool{}
+func (c *cloud) take(reports []model.InstanceReportInput, epoch string, applied int64) (remove []string) {
+	there := map[model.InstanceID]bool{}
 	machines := map[string]bool{}
 	for _, r := range reports {
 		if machines[r.Machine] {
@@ -192,16 +192,16 @@ func (c *cloud) take(reports []muster.InstanceReportInput, epoch string, applied
 		switch {
 		case r.Epoch != c.epoch || c.hidden:
 			continue
-		case w == nil || w.status == muster.Terminated:
+		case w == nil || w.status == model.Terminated:
 			remove = append(remove, r.Machine)
 			c.named[r.Machine] = true
 			continue
 		}
 		there[r.ID] = true
-		if ended(r) && slices.ContainsFunc(reports, func(o muster.InstanceReportInput) bool { return o.ID == r.ID && !ended(o) }) {
+		if ended(r) && slices.ContainsFunc(reports, func(o model.InstanceReportInput) bool { return o.ID == r.ID && !ended(o) }) {
 			c.fault("%s is reported %s while another generation lives", r.Machine, r.Status)
 		}
-		if r.Generation == w.Generation && w.status != muster.Terminating {
+		if r.Generation == w.Generation && w.status != model.Terminating {
 			c.observe(w, r)
 		}
 	}
@@ -210,22 +210,22 @@ func (c *cloud) take(reports []muster.InstanceReportInput, epoch string, applied
 			continue
 		}
 		switch w.status {
-		case muster.Terminating:
-			w.status = muster.Terminated
-		case muster.Provisioning, muster.Running, muster.Stopping:
+		case model.Terminating:
+			w.status = model.Terminated
+		case model.Provisioning, model.Running, model.Stopping:
 			c.fault("%s is %s and a report that has applied it leaves it out", id, w.status)
 		}
 	}
 	return remove
 }
 
-func (c *cloud) observe(w *wish, r muster.InstanceReportInput) {
+func (c *cloud) observe(w *wish, r model.InstanceReportInput) {
 	w.seen = r
 	switch {
-	case w.status == muster.Stopping && ended(r), w.status == muster.Stopped && ended(r):
-		w.status = muster.Stopped
-	case w.status == muster.Stopping:
-	case w.status == muster.Running && r.Status == muster.Provisioning:
+	case w.status == model.Stopping && ended(r), w.status == model.Stopped && ended(r):
+		w.status = model.Stopped
+	case w.status == model.Stopping:
+	case w.status == model.Running && r.Status == model.Provisioning:
 	default:
 		if !w.status.MayBecome(r.Status) {
 			c.fault("%s is reported %s while it is %s", r.Machine, r.Status, w.status)
@@ -235,8 +235,8 @@ func (c *cloud) observe(w *wish, r muster.InstanceReportInput) {
 	}
 }
 
-func ended(r muster.InstanceReportInput) bool {
-	return r.Status == muster.Stopped || r.Status == muster.Failed
+func ended(r model.InstanceReportInput) bool {
+	return r.Status == model.Stopped || r.Status == model.Failed
 }
 
 func (c *cloud) fault(format string, args ...any) {
@@ -264,21 +264,21 @@ func (c *cloud) hide(on bool) {
 
 // What people ask for. Each returns whether it could be.
 
-func (c *cloud) launch(command ...string) muster.InstanceID {
+func (c *cloud) launch(command ...string) model.InstanceID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.last++
-	id := muster.InstanceIDOf(c.last)
-	w := &wish{status: muster.Provisioning, Assignment: muster.Assignment{
-		ID: id, Name: "name-" + string(id), BaseImage: "minimal", Command: command, Env: muster.Map{"PASSWORD": secret},
+	id := model.InstanceIDOf(c.last)
+	w := &wish{status: model.Provisioning, Assignment: model.Assignment{
+		ID: id, Name: "name-" + string(id), BaseImage: "minimal", Command: command, Env: model.Map{"PASSWORD": secret},
 		CPULimit: 25, MemLimitMB: 128, Addr: fmt.Sprintf("10.213.7.%d", c.last%250+2),
 	}}
 	c.instances[id] = w
-	c.want(w, muster.WantRunning, true)
+	c.want(w, model.WantRunning, true)
 	return id
 }
 
-func (c *cloud) want(w *wish, desired muster.DesiredStatus, raise bool) {
+func (c *cloud) want(w *wish, desired model.DesiredStatus, raise bool) {
 	c.revision++
 	w.Desired, w.since = desired, c.revision
 	if raise {
@@ -287,7 +287,7 @@ func (c *cloud) want(w *wish, desired muster.DesiredStatus, raise bool) {
 	}
 }
 
-func (c *cloud) change(id muster.InstanceID, desired muster.DesiredStatus, to muster.InstanceStatus, from ...muster.InstanceStatus) bool {
+func (c *cloud) change(id model.InstanceID, desired model.DesiredStatus, to model.InstanceStatus, from ...model.InstanceStatus) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	w := c.instances[id]
@@ -295,45 +295,45 @@ func (c *cloud) change(id muster.InstanceID, desired muster.DesiredStatus, to mu
 		return false
 	}
 	w.status = to
-	c.want(w, desired, to == muster.Provisioning)
+	c.want(w, desired, to == model.Provisioning)
 	return true
 }
 
 // drain has what runs of an instance go on for a while from now on, whatever ends it.
-func (c *cloud) drain(id muster.InstanceID, d time.Duration) {
+func (c *cloud) drain(id model.InstanceID, d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if w := c.instances[id]; w != nil && w.status == muster.Running {
+	if w := c.instances[id]; w != nil && w.status == model.Running {
 		w.drains = time.Now().Add(d)
 	}
 }
 
-func (c *cloud) stop(id muster.InstanceID) bool {
-	return c.change(id, muster.WantStopped, muster.Stopping, muster.Provisioning, muster.Running)
+func (c *cloud) stop(id model.InstanceID) bool {
+	return c.change(id, model.WantStopped, model.Stopping, model.Provisioning, model.Running)
 }
 
-func (c *cloud) start(id muster.InstanceID) bool {
-	return c.change(id, muster.WantRunning, muster.Provisioning, muster.Stopped, muster.Failed)
+func (c *cloud) start(id model.InstanceID) bool {
+	return c.change(id, model.WantRunning, model.Provisioning, model.Stopped, model.Failed)
 }
 
-func (c *cloud) restart(id muster.InstanceID) bool {
-	return c.change(id, muster.WantRunning, muster.Provisioning, muster.Running)
+func (c *cloud) restart(id model.InstanceID) bool {
+	return c.change(id, model.WantRunning, model.Provisioning, model.Running)
 }
 
-func (c *cloud) terminate(id muster.InstanceID) bool {
-	return c.change(id, muster.WantTerminated, muster.Terminating,
-		muster.Provisioning, muster.Running, muster.Stopping, muster.Stopped, muster.Failed)
+func (c *cloud) terminate(id model.InstanceID) bool {
+	return c.change(id, model.WantTerminated, model.Terminating,
+		model.Provisioning, model.Running, model.Stopping, model.Stopped, model.Failed)
 }
 
 // What tests ask.
 
-func (c *cloud) status(id muster.InstanceID) muster.InstanceStatus {
+func (c *cloud) status(id model.InstanceID) model.InstanceStatus {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.instances[id].status
 }
 
-func (c *cloud) seen(id muster.InstanceID) muster.InstanceReportInput {
+func (c *cloud) seen(id model.InstanceID) model.InstanceReportInput {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.instances[id].seen
@@ -363,7 +363,7 @@ func (c *cloud) with(change func()) {
 }
 
 // report returns the newest report that was taken, and how many were.
-func (c *cloud) report() (newest muster.ReportInstancesInput, n int) {
+func (c *cloud) report() (newest model.ReportInstancesInput, n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n = len(c.reports); n > 0 {
@@ -372,7 +372,7 @@ func (c *cloud) report() (newest muster.ReportInstancesInput, n int) {
 	return newest, n
 }
 
-func (c *cloud) registrations() []muster.RegisterNodeInput {
+func (c *cloud) registrations() []model.RegisterNodeInput {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.registered)

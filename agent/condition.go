@@ -6,30 +6,30 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // setConditions replaces the problems of the node that one part of the agent, such as "network", has found; none: all
-// of them are solved. The next heartbeat reports them. See muster.NodeCondition for the effect.
-func (a *Agent) setConditions(part string, found []muster.NodeConditionInput) {
+// of them are solved. The next heartbeat reports them. See model.NodeCondition for the effect.
+func (a *Agent) setConditions(part string, found []model.NodeConditionInput) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.state.conditions == nil {
-		a.state.conditions = map[string][]muster.NodeConditionInput{}
+		a.state.conditions = map[string][]model.NodeConditionInput{}
 	}
 	a.state.conditions[part] = found
 }
 
 // conditionsLocked returns the problems that all parts have found, sorted by code and object, at most
-// muster.MaxNodeConditions; nil: there are none.
-func (a *Agent) conditionsLocked() *[]muster.NodeConditionInput {
+// model.MaxNodeConditions; nil: there are none.
+func (a *Agent) conditionsLocked() *[]model.NodeConditionInput {
 	all := slices.Concat(slices.Collect(maps.Values(a.state.conditions))...)
 	if len(all) == 0 {
 		return nil
 	}
-	slices.SortFunc(all, func(x, y muster.NodeConditionInput) int {
+	slices.SortFunc(all, func(x, y model.NodeConditionInput) int {
 		return cmp.Or(strings.Compare(x.Code, y.Code), strings.Compare(x.Object, y.Object))
 	})
-	all = all[:min(len(all), muster.MaxNodeConditions)]
+	all = all[:min(len(all), model.MaxNodeConditions)]
 	return &all
 }

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -33,10 +33,10 @@ const maxAuthorities = 16
 
 // joined is the stored record of how a node joined.
 type joined struct {
-	Server string         `json:"server"` // its URL
-	Token  string         `json:"token"`  // a hash of the token's secret
-	UID    muster.NodeUID `json:"uid"`
-	ID     muster.NodeID  `json:"id"` // the name with which it joined
+	Server string        `json:"server"` // its URL
+	Token  string        `json:"token"`  // a hash of the token's secret
+	UID    model.NodeUID `json:"uid"`
+	ID     model.NodeID  `json:"id"` // the name with which it joined
 	// Used are hashes of the tokens from earlier joins, the newest first. A command line may still contain one of them.
 	Used []string `json:"used,omitempty"`
 	// Local reports whether the server is, or was, on the node's own machine.
@@ -131,16 +131,16 @@ func (c *Credentials) readCertificates() error {
 		return err
 	}
 	return c.read(nodeCertFile, func(text []byte) error {
-		return c.use(muster.Certificates{Certificate: string(text), CA: authorities})
+		return c.use(model.Certificates{Certificate: string(text), CA: authorities})
 	})
 }
 
 // broken returns the error for a file that cannot be used. A FORBIDDEN error already contains the next step.
 func (c *Credentials) broken(file string, err error) error {
-	if muster.CodeOf(err) == muster.Forbidden {
+	if model.CodeOf(err) == model.Forbidden {
 		return err
 	}
-	return muster.Errorf(muster.Invalid,
+	return model.Errorf(model.Invalid,
 		"%s cannot be used: %w; restore it, or join the node again: run muster node forget %s and muster token "+
 			"create with an ADMIN key, then muster agent --join TOKEN@HOST here, and muster instance adopt for its "+
 			"instances, which continue to run",
@@ -148,7 +148,7 @@ func (c *Credentials) broken(file string, err error) error {
 }
 
 // use checks that certificates are for this node and its cluster, and replaces the present ones.
-func (c *Credentials) use(issued muster.Certificates) error {
+func (c *Credentials) use(issued model.Certificates) error {
 	roots, err := auth.DecodeBundle([]byte(issued.CA))
 	if err != nil {
 		return fmt.Errorf("read the server's certificate authorities: %w", err)
@@ -173,7 +173,7 @@ func (c *Credentials) use(issued muster.Certificates) error {
 
 // keep replaces the present certificates and stores the new ones. Each file also works with the previous version of the
 // other.
-func (c *Credentials) keep(issued muster.Certificates) error {
+func (c *Credentials) keep(issued model.Certificates) error {
 	if err := c.use(issued); err != nil {
 		return err
 	}
@@ -194,10 +194,10 @@ func (c *Credentials) Server() string {
 func (c *Credentials) Key() string { return c.access }
 
 // NodeID returns the name with which the node joined. It changes only when the node joins again.
-func (c *Credentials) NodeID() muster.NodeID { return c.joined.ID }
+func (c *Credentials) NodeID() model.NodeID { return c.joined.ID }
 
 // UID returns the UID of the node.
-func (c *Credentials) UID() muster.NodeUID { return c.joined.UID }
+func (c *Credentials) UID() model.NodeUID { return c.joined.UID }
 
 // Trust returns the authorities by which the node recognises its server.
 func (c *Credentials) Trust() auth.Trust {

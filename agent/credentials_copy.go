@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 // credentialsCopy has a second copy of all files of a node that has joined, by their names. Without its credentials, a
@@ -26,7 +26,7 @@ func (c *Credentials) read(file string, use func(text []byte) error) error {
 	}
 	if err != nil {
 		second, ok := readCredentialsCopy(c.dir)[file]
-		if muster.CodeOf(err) == muster.Forbidden || !ok || use([]byte(second)) != nil {
+		if model.CodeOf(err) == model.Forbidden || !ok || use([]byte(second)) != nil {
 			return c.broken(file, err)
 		}
 		c.damage[file], text = err, []byte(second)

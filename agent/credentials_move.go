@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -85,7 +85,7 @@ func (c *Credentials) MoveTo(ctx context.Context, server string, trust auth.Trus
 		return err
 	}
 	if issued == nil {
-		return muster.Errorf(muster.Internal, "the server issued no certificate: see its log")
+		return model.Errorf(model.Internal, "the server issued no certificate: see its log")
 	}
 	if err := c.keep(*issued); err != nil {
 		return err

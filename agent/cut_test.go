@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 // altered lists machines otherwise than they are.
@@ -38,14 +38,14 @@ func TestAgent_TriesALaunchAgainThatWasCutOff(t *testing.T) {
 		pass(15 * time.Second)
 		w.host.Exit("k3f9-i-1-1", 0, "") // as a launch that was cut off
 		pass(15 * time.Second)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		w.host.Exit("k3f9-i-1-1", 0, "")
 		pass(15 * time.Second)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		w.cloud.with(func() {
 			for _, r := range w.cloud.reports {
 				for _, i := range r.Instances {
-					if i.Status == muster.Failed || i.Status == muster.Stopped {
+					if i.Status == model.Failed || i.Status == model.Stopped {
 						t.Errorf("it was reported as %s", i.Status)
 					}
 				}
@@ -53,7 +53,7 @@ func TestAgent_TriesALaunchAgainThatWasCutOff(t *testing.T) {
 		})
 		w.host.Exit("k3f9-i-1-1", 0, "") // the driver says no more that it was cut off
 		pass(15 * time.Second)
-		w.want(id, muster.Stopped)
+		w.want(id, model.Stopped)
 		if n := w.host.Launches("k3f9-i-1-1"); n != 3 {
 			t.Errorf("it was launched %d times, want 3", n)
 		}
@@ -76,12 +76,12 @@ func TestAgent_LooksAtALaunchThatGoesOn(t *testing.T) {
 			}
 			return all
 		})
-		w.cloud.with(func() { w.cloud.instances[id].status = muster.Provisioning })
+		w.cloud.with(func() { w.cloud.instances[id].status = model.Provisioning })
 		w.start()
 		pass(2900 * time.Millisecond)
-		w.want(id, muster.Provisioning)
+		w.want(id, model.Provisioning)
 		pass(600 * time.Millisecond) // much less than until the next beat
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 	})
 }
 
@@ -96,7 +96,7 @@ func TestAgent_RemovesAPredecessor(t *testing.T) {
 		before := *w.machine("k3f9-i-1-1")
 		w.cloud.start(id)
 		pass(15 * time.Second)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		a.stop()
 		removed := map[string]bool{}
 		w.wrap = func(driver.Driver) driver.Driver {
@@ -109,7 +109,7 @@ func TestAgent_RemovesAPredecessor(t *testing.T) {
 		}
 		w.start()
 		pass(15 * time.Second)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		if len(removed) != 1 || !removed["k3f9-i-1-1"] {
 			t.Errorf("removed %v, want the first generation", removed)
 		}

@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -104,7 +104,7 @@ func (a *Agent) setDisk(machine string, change func(*diskFigure)) {
 }
 
 // addDisksLocked adds the last figures of disks to a measurement of usage.
-func (a *Agent) addDisksLocked(u *muster.UsageInput) {
+func (a *Agent) addDisksLocked(u *model.UsageInput) {
 	if u == nil {
 		return
 	}

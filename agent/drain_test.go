@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 // published remembers how many ports were published, each time.
@@ -19,7 +19,7 @@ type published struct {
 	counts []int
 }
 
-func (p *published) Publish(_ context.Context, ports []deploy.Port) (map[muster.ServiceID]error, error) {
+func (p *published) Publish(_ context.Context, ports []deploy.Port) (map[model.ServiceID]error, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.counts = append(p.counts, len(ports))
@@ -33,7 +33,7 @@ func (p *published) now() []int {
 }
 
 // serving launches an instance with a service that runs in it.
-func (w *world) serving(a *running) muster.InstanceID {
+func (w *world) serving(a *running) model.InstanceID {
 	w.t.Helper()
 	w.host.Program("httpd", func(p *drivertest.Process) int {
 		select {
@@ -44,14 +44,14 @@ func (w *world) serving(a *running) muster.InstanceID {
 	})
 	id := w.cloud.launch()
 	w.cloud.with(func() {
-		w.cloud.instances[id].Services = []*muster.ServiceAssignment{{
-			ID: "svc-1", Generation: 1, Name: "web", Desired: muster.WantRunning, Command: []string{"httpd"}, Port: 80,
-			Publish: &muster.Published{Port: 30000, Protocol: muster.TCP}, Restart: muster.RestartPolicy{}.WithDefaults(),
+		w.cloud.instances[id].Services = []*model.ServiceAssignment{{
+			ID: "svc-1", Generation: 1, Name: "web", Desired: model.WantRunning, Command: []string{"httpd"}, Port: 80,
+			Publish: &model.Published{Port: 30000, Protocol: model.TCP}, Restart: model.RestartPolicy{}.WithDefaults(),
 		}}
 	})
 	a.nudgeNow(w, id)
 	pass(time.Second)
-	w.want(id, muster.Running)
+	w.want(id, model.Running)
 	if got := w.services(); !slices.Equal(got, []string{"k3f9-i-1-1"}) {
 		w.t.Fatalf("services run in %v", got)
 	}
@@ -75,9 +75,9 @@ func (w *world) services() (machines []string) {
 
 // TestAgent_DrainsBeforeItEndsAMachine counts from the order on, whatever restarts and whatever is ordered meanwhile.
 func TestAgent_DrainsBeforeItEndsAMachine(t *testing.T) {
-	nothing := func(*cloud, muster.InstanceID) bool { return true }
+	nothing := func(*cloud, model.InstanceID) bool { return true }
 	for name, c := range map[string]struct {
-		order, then func(*cloud, muster.InstanceID) bool
+		order, then func(*cloud, model.InstanceID) bool
 		services    []string // the machines that they run in afterwards
 		machines    []string
 	}{
@@ -139,8 +139,8 @@ func TestAgent_ReportsWhatDrains(t *testing.T) {
 		w.cloud.restart(id)
 		a.nudgeNow(w, id)
 		newest, _ := w.cloud.report()
-		if all := newest.Instances; len(all) != 2 || all[0].Status != muster.Running || len(all[0].Services) != 1 ||
-			all[1].Status != muster.Provisioning || all[1].Reason != "waiting until its previous run has drained" || len(all[1].Services) != 0 {
+		if all := newest.Instances; len(all) != 2 || all[0].Status != model.Running || len(all[0].Services) != 1 ||
+			all[1].Status != model.Provisioning || all[1].Reason != "waiting until its previous run has drained" || len(all[1].Services) != 0 {
 			t.Errorf("while it drains the report is %+v", all)
 		}
 	})

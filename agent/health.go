@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // unitsInterval is the interval between two examinations of the units in instances. Each starts a process per instance.
@@ -28,7 +28,7 @@ func (a *Agent) examineUnits(ctx context.Context) error {
 }
 
 // repeat calls find until ctx ends, with a pause after each call, and replaces the conditions of a part of the agent.
-func (a *Agent) repeat(ctx context.Context, part string, pause func() time.Duration, find func(context.Context) []muster.NodeConditionInput) {
+func (a *Agent) repeat(ctx context.Context, part string, pause func() time.Duration, find func(context.Context) []model.NodeConditionInput) {
 	for {
 		if found := find(ctx); ctx.Err() == nil {
 			a.setConditions(part, found)

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 // troubledDriver finds a problem of its host while troubled, and a failed unit always.
@@ -17,15 +17,15 @@ type troubledDriver struct {
 	troubled *atomic.Bool
 }
 
-func (d troubledDriver) Problems(context.Context) []muster.NodeConditionInput {
+func (d troubledDriver) Problems(context.Context) []model.NodeConditionInput {
 	if !d.troubled.Load() {
 		return nil
 	}
-	return []muster.NodeConditionInput{{Code: muster.DiskFull}}
+	return []model.NodeConditionInput{{Code: model.DiskFull}}
 }
 
-func (troubledDriver) FailedUnits(context.Context) []muster.NodeConditionInput {
-	return []muster.NodeConditionInput{{Code: muster.UnitsFailed, Object: "i-1"}}
+func (troubledDriver) FailedUnits(context.Context) []model.NodeConditionInput {
+	return []model.NodeConditionInput{{Code: model.UnitsFailed, Object: "i-1"}}
 }
 
 func TestAgent_ReportsProblemsOfItsHost(t *testing.T) {
@@ -35,12 +35,12 @@ func TestAgent_ReportsProblemsOfItsHost(t *testing.T) {
 		w.wrap = func(one driver.Driver) driver.Driver { return troubledDriver{one.(*drivertest.Fake), &troubled} }
 		w.start()
 		pass(11 * time.Second)
-		if found := w.conditions(); len(found) != 2 || found[0].Code != muster.DiskFull || found[1].Code != muster.UnitsFailed {
+		if found := w.conditions(); len(found) != 2 || found[0].Code != model.DiskFull || found[1].Code != model.UnitsFailed {
 			t.Errorf("the first heartbeat reports %+v", found)
 		}
 		troubled.Store(false)
 		pass(21 * time.Second)
-		if found := w.conditions(); len(found) != 1 || found[0].Code != muster.UnitsFailed {
+		if found := w.conditions(); len(found) != 1 || found[0].Code != model.UnitsFailed {
 			t.Errorf("with room again it reports %+v", found)
 		}
 	})

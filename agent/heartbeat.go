@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // beat registers the node and sends heartbeats. No other part of the agent can delay it.
@@ -58,7 +58,7 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 	is, _ := a.identity()
 	diskLimits := a.diskLimits(ctx) // without mu, because it may take a moment
 	a.mu.Lock()
-	input := muster.RegisterNodeInput{
+	input := model.RegisterNodeInput{
 		ID: a.o.ID, BirthToken: is.Birth, Hostname: a.o.hostname, Addr: a.state.addr,
 		Port: a.state.port, Secure: a.o.Credentials.Secure(), Role: a.o.Role,
 		CPUCount: a.o.CPUs, MemoryMB: a.o.MemoryMB, Labels: a.o.Labels,
@@ -77,7 +77,7 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 		return err
 	}
 	if answer.Node == nil || answer.Server == nil {
-		return muster.Errorf(muster.Internal, "the server registered the node without returning it: see its log")
+		return model.Errorf(model.Internal, "the server registered the node without returning it: see its log")
 	}
 	a.remember(answer.Node.UID, answer.Server.ClusterUID, answer.Server.Epoch)
 	report.UID, report.Incarnation = answer.Node.UID, is.Incarnation
@@ -98,7 +98,7 @@ func (a *Agent) registerOnce(ctx context.Context) error {
 
 // remember stores the IDs that the registry has given to this node. If the disk is full, the agent continues and writes
 // them later.
-func (a *Agent) remember(uid muster.NodeUID, cluster, epoch string) {
+func (a *Agent) remember(uid model.NodeUID, cluster, epoch string) {
 	a.o.Credentials.registeredIn(cluster)
 	is, _ := a.identity()
 	if is.UID == uid && is.ClusterUID == cluster && is.Epoch == epoch {
@@ -130,7 +130,7 @@ func (a *Agent) beatWhileKnown(ctx context.Context) error {
 			return err
 		case a.refusedByOther(err):
 			return nil
-		case muster.CodeOf(err) == muster.UnknownNode:
+		case model.CodeOf(err) == model.UnknownNode:
 			a.forgotten()
 			return nil
 		}
@@ -147,7 +147,7 @@ func (a *Agent) beatOnce(ctx context.Context) error {
 	defer cancel()
 	now := time.Now().UTC()
 	a.mu.Lock()
-	input := muster.HeartbeatInput{UID: is.UID, Incarnation: is.Incarnation, SentAt: &now, Usage: a.state.usage, Conditions: a.conditionsLocked()}
+	input := model.HeartbeatInput{UID: is.UID, Incarnation: is.Incarnation, SentAt: &now, Usage: a.state.usage, Conditions: a.conditionsLocked()}
 	a.mu.Unlock()
 	beat, err := a.o.Registry.Heartbeat(tryCtx, input)
 	if err != nil {
@@ -183,7 +183,7 @@ func (a *Agent) farewell(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, farewellTime)
 	defer cancel()
-	if _, err := a.o.Registry.Heartbeat(ctx, muster.HeartbeatInput{UID: is.UID, Incarnation: is.Incarnation, Stopping: true}); err != nil {
+	if _, err := a.o.Registry.Heartbeat(ctx, model.HeartbeatInput{UID: is.UID, Incarnation: is.Incarnation, Stopping: true}); err != nil {
 		a.o.Logger.Debug("the server was not informed that the agent stops", "node", a.o.ID, "err", err)
 	}
 }

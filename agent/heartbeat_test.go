@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestAgent_BeatsAsTheRegistrySays(t *testing.T) {
@@ -47,10 +47,10 @@ func TestAgent_GoesOnWhenTheRegistryWasAway(t *testing.T) {
 		}
 		w.host.Exit("k3f9-i-1-1", 9, "") // nobody can be told
 		pass(time.Minute)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		w.cloud.with(func() { w.cloud.fail = nil })
 		pass(10 * time.Second)
-		w.want(id, muster.Failed)
+		w.want(id, model.Failed)
 		if n := len(w.cloud.registrations()); n != 1 {
 			t.Errorf("it registered %d times", n)
 		}
@@ -97,7 +97,7 @@ func TestAgent_RegistersAgainAtOnceWhenItIsUnknown(t *testing.T) {
 }
 
 func TestAgent_EndsWhenItMust(t *testing.T) {
-	for _, code := range []muster.Code{muster.Superseded, muster.DuplicateIdentity, muster.Forbidden} {
+	for _, code := range []model.Code{model.Superseded, model.DuplicateIdentity, model.Forbidden} {
 		for _, call := range []string{"RegisterNode", "Heartbeat", "Assignments", "ReportInstances"} {
 			t.Run(string(code)+" from "+call, func(t *testing.T) {
 				play(t, func(t *testing.T, w *world) {
@@ -107,7 +107,7 @@ func TestAgent_EndsWhenItMust(t *testing.T) {
 					refuse := func() {
 						w.cloud.fail = func(name string) error {
 							if name == call {
-								return muster.Errorf(code, "said the registry")
+								return model.Errorf(code, "said the registry")
 							}
 							return nil
 						}
@@ -126,7 +126,7 @@ func TestAgent_EndsWhenItMust(t *testing.T) {
 					default:
 						t.Fatal("it goes on")
 					}
-					if muster.CodeOf(a.err) != code {
+					if model.CodeOf(a.err) != code {
 						t.Errorf("it ended with %v", a.err)
 					}
 					registrations := len(w.cloud.times("RegisterNode"))
@@ -144,19 +144,19 @@ func TestAgent_EndsWhenItMust(t *testing.T) {
 }
 
 func TestAgent_EndsOnSettingsThatCannotBeOnlyAtFirst(t *testing.T) {
-	for _, code := range []muster.Code{muster.Invalid, muster.AlreadyExists, muster.Unauthenticated} {
+	for _, code := range []model.Code{model.Invalid, model.AlreadyExists, model.Unauthenticated} {
 		t.Run(string(code), func(t *testing.T) {
 			play(t, func(t *testing.T, w *world) {
 				refuse := func(name string) error {
 					if name == "RegisterNode" {
-						return muster.Errorf(code, "said the registry")
+						return model.Errorf(code, "said the registry")
 					}
 					return nil
 				}
 				w.cloud.fail = refuse
 				a := w.start()
 				<-a.ended
-				if muster.CodeOf(a.err) != code {
+				if model.CodeOf(a.err) != code {
 					t.Errorf("it ended with %v", a.err)
 				}
 				w.cloud.with(func() { w.cloud.fail = nil })
@@ -189,12 +189,12 @@ func TestAgent_TriesAgainSoon(t *testing.T) {
 						return nil
 					}
 					failed = true
-					return muster.Errorf(muster.Unavailable, "once")
+					return model.Errorf(model.Unavailable, "once")
 				}
 				id := w.cloud.launch()
 				w.start()
 				pass(time.Second)
-				w.want(id, muster.Running)
+				w.want(id, model.Running)
 				if !failed {
 					t.Error("nothing failed")
 				}
@@ -207,7 +207,7 @@ func TestAgent_DoesNotSpinWhereItStaysUnknown(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.cloud.fail = func(name string) error {
 			if name == "Assignments" || name == "ReportInstances" {
-				return muster.Errorf(muster.UnknownNode, "who is that?")
+				return model.Errorf(model.UnknownNode, "who is that?")
 			}
 			return nil
 		}

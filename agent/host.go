@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -54,12 +54,12 @@ func (o *Options) name() error {
 			if AtWork(o.StateDir) {
 				return inUse(o.StateDir) // a second agent was started, not the same one with a new name
 			}
-			return muster.InvalidField("id", "this machine joined as node %s, not as %s: omit --id; to rename the node, run muster node forget %s and muster token create with an ADMIN key, then muster agent --id %s --join TOKEN@HOST on this machine", joined, o.ID, joined, o.ID)
+			return model.InvalidField("id", "this machine joined as node %s, not as %s: omit --id; to rename the node, run muster node forget %s and muster token create with an ADMIN key, then muster agent --id %s --join TOKEN@HOST on this machine", joined, o.ID, joined, o.ID)
 		}
 		o.ID = joined
 	}
 	if o.ID == "" {
-		o.ID = muster.NodeID(o.hostname)
+		o.ID = model.NodeID(o.hostname)
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func (o *Options) reachedAt(listening net.Addr) (string, int, error) {
 		return o.Advertise, port, nil
 	}
 	if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
-		return "", 0, muster.InvalidField("advertise", "the agent listens on %s, which is not an address that the server can connect to: set the address of the node with --advertise-addr", listening)
+		return "", 0, model.InvalidField("advertise", "the agent listens on %s, which is not an address that the server can connect to: set the address of the node with --advertise-addr", listening)
 	}
 	return host, port, nil
 }

@@ -13,19 +13,19 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
 )
 
 // identity is the state that an agent stores across restarts.
 type identity struct {
-	UID         muster.NodeUID `json:"uid"`        // issued by the registry; empty before the first registration
-	Birth       string         `json:"birth"`      // secret by which a registry knows the agent before it has a UID
-	ClusterUID  string         `json:"clusterUid"` // cluster of the registry that issued UID
-	Epoch       string         `json:"epoch"`      // of the registry's database at the last registration
-	Incarnation int64          `json:"incarnation"`
-	BootID      string         `json:"bootId"`
+	UID         model.NodeUID `json:"uid"`        // issued by the registry; empty before the first registration
+	Birth       string        `json:"birth"`      // secret by which a registry knows the agent before it has a UID
+	ClusterUID  string        `json:"clusterUid"` // cluster of the registry that issued UID
+	Epoch       string        `json:"epoch"`      // of the registry's database at the last registration
+	Incarnation int64         `json:"incarnation"`
+	BootID      string        `json:"bootId"`
 	// Revive are the machines that a restart of the host has ended and that have not been started again yet.
 	Revive []string `json:"revive,omitempty"`
 	// Former are the disks of machines from before the node joined again. The registry must not mistake these machines
@@ -36,7 +36,7 @@ type identity struct {
 }
 
 // become makes this the identity of a node that joined as uid. Existing machines stay, but belong to another node.
-func (is *identity) become(uid muster.NodeUID, machines []driver.Status) {
+func (is *identity) become(uid model.NodeUID, machines []driver.Status) {
 	if uid == "" || is.UID == uid {
 		return
 	}
@@ -124,7 +124,7 @@ func readIdentity(path string) (is identity, err error) {
 
 // clusterOf returns the UID of the cluster in which a node was last registered, according to its state directory;
 // empty: unknown.
-func clusterOf(dir string, uid muster.NodeUID) string {
+func clusterOf(dir string, uid model.NodeUID) string {
 	for _, name := range []string{identityName, identityCopy} {
 		if is, err := readIdentity(filepath.Join(dir, name)); err == nil && is.UID == uid {
 			return is.ClusterUID
@@ -134,7 +134,7 @@ func clusterOf(dir string, uid muster.NodeUID) string {
 }
 
 func inUse(dir string) error {
-	return muster.Errorf(muster.Conflict,
+	return model.Errorf(model.Conflict,
 		"another agent uses the state directory %s: stop it, or choose another directory with --state-dir", dir)
 }
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Reasons that drivers give for machines that did not end by themselves.
@@ -22,7 +22,7 @@ const (
 
 // view is the state that a report is made from, in addition to the machines.
 type view struct {
-	desired *muster.Assignments
+	desired *model.Assignments
 	fetched time.Time         // when desired was fetched
 	busy    map[string]step   // steps in progress, by disk
 	notes   map[string]string // what machines wait for
@@ -32,17 +32,17 @@ type view struct {
 
 // reports returns a report of each machine on the node, and of each wanted machine that does not exist yet. If a
 // machine is missing, the registry considers it removed.
-func (v *view) reports(machines []driver.Status) []muster.InstanceReportInput {
-	all := make([]muster.InstanceReportInput, 0, len(machines))
+func (v *view) reports(machines []driver.Status) []model.InstanceReportInput {
+	all := make([]model.InstanceReportInput, 0, len(machines))
 	for disk, p := range places(v.desired, machines) {
 		all = append(all, v.reportPlace(p, v.busy[disk])...)
 	}
-	slices.SortFunc(all, func(a, b muster.InstanceReportInput) int { return cmp.Compare(a.Machine, b.Machine) })
+	slices.SortFunc(all, func(a, b model.InstanceReportInput) int { return cmp.Compare(a.Machine, b.Machine) })
 	return all
 }
 
-func (v *view) reportPlace(p *place, doing step) []muster.InstanceReportInput {
-	var out []muster.InstanceReportInput
+func (v *view) reportPlace(p *place, doing step) []model.InstanceReportInput {
+	var out []model.InstanceReportInput
 	coming := v.coming(p, doing)
 	for _, m := range p.machines {
 		if coming != nil && (m.Spec.Machine == coming.Machine || m.State == driver.Exited) {
@@ -60,18 +60,18 @@ func (v *view) reportPlace(p *place, doing step) []muster.InstanceReportInput {
 }
 
 // coming returns the report of a wanted generation that has no machine yet; nil: it has one, or needs none.
-func (v *view) coming(p *place, doing step) *muster.InstanceReportInput {
+func (v *view) coming(p *place, doing step) *model.InstanceReportInput {
 	w := p.wanted
-	if w == nil || w.Ended || w.Desired == muster.WantTerminated {
+	if w == nil || w.Ended || w.Desired == model.WantTerminated {
 		return nil
 	}
 	starting := doing.verb == launch || doing.verb == relaunch
 	if newest := p.newest(); newest != nil && newest.Spec.Generation >= w.Generation && !(starting && doing.machine == newest.Spec.Machine) {
 		return nil
 	}
-	r := &muster.InstanceReportInput{
+	r := &model.InstanceReportInput{
 		Machine: w.Machine, Epoch: v.desired.Epoch, ID: w.ID, Name: nameOf(w.Name, string(w.ID)),
-		Generation: w.Generation, Status: muster.Provisioning,
+		Generation: w.Generation, Status: model.Provisioning,
 		Addr: w.Addr, CPULimit: w.CPULimit, MemLimitMB: w.MemLimitMB,
 		BaseImage: w.BaseImage, ImageDigest: w.ImageDigest,
 	}
@@ -79,11 +79,11 @@ func (v *view) coming(p *place, doing step) *muster.InstanceReportInput {
 	case starting && doing.machine == w.Machine:
 		r.Reason = v.notes[w.Machine]
 	case reason != "":
-		r.Status, r.Reason = muster.Failed, reason
-	case w.Desired == muster.WantStopped && p.lives():
-		r.Status = muster.Stopping // an earlier generation has not ended yet
-	case w.Desired == muster.WantStopped:
-		r.Status, r.Reason = muster.Stopped, "stopped before it was launched"
+		r.Status, r.Reason = model.Failed, reason
+	case w.Desired == model.WantStopped && p.lives():
+		r.Status = model.Stopping // an earlier generation has not ended yet
+	case w.Desired == model.WantStopped:
+		r.Status, r.Reason = model.Stopped, "stopped before it was launched"
 	default:
 		if former, _ := p.drained(v.marks, v.fetched); former != nil {
 			r.Reason = "waiting until its previous run has drained"
@@ -101,10 +101,10 @@ func nameOf(name, id string) string {
 }
 
 // report returns the report of an existing machine.
-func (v *view) report(p *place, m driver.Status, doing step) muster.InstanceReportInput {
+func (v *view) report(p *place, m driver.Status, doing step) model.InstanceReportInput {
 	s := &m.Spec
-	r := muster.InstanceReportInput{
-		Machine: s.Machine, Epoch: s.Epoch, ID: muster.InstanceID(s.Instance), Name: nameOf(s.Hostname, s.Instance),
+	r := model.InstanceReportInput{
+		Machine: s.Machine, Epoch: s.Epoch, ID: model.InstanceID(s.Instance), Name: nameOf(s.Hostname, s.Instance),
 		Generation: s.Generation,
 		Addr:       bare(s.Addr), CPULimit: s.CPUPercent, MemLimitMB: s.MemoryMB,
 		BaseImage: s.Image, ImageDigest: s.ImageDigest,
@@ -119,20 +119,20 @@ func (v *view) report(p *place, m driver.Status, doing step) muster.InstanceRepo
 	}
 	switch {
 	case m.State == driver.Running:
-		r.Status, r.PID, r.CapabilityMask = muster.Running, &m.PID, m.Capabilities.Mask()
+		r.Status, r.PID, r.CapabilityMask = model.Running, &m.PID, m.Capabilities.Mask()
 		if doing.machine == s.Machine && (doing.verb == stop || doing.verb == remove) {
-			r.Status = muster.Stopping
+			r.Status = model.Stopping
 		}
 	case m.State == driver.Preparing, v.revives(p, m):
-		r.Status = muster.Provisioning
+		r.Status = model.Provisioning
 	default:
-		r.Status, r.Reason, r.ExitCode, r.Output = muster.Failed, m.Reason, m.ExitCode, m.Output
-		asked := mine && p.wanted.Desired != muster.WantRunning
+		r.Status, r.Reason, r.ExitCode, r.Output = model.Failed, m.Reason, m.ExitCode, m.Output
+		asked := mine && p.wanted.Desired != model.WantRunning
 		switch {
 		case v.failed[s.Machine] != "":
 			r.Reason = v.failed[s.Machine]
 		case asked || m.Reason == reasonStopped || m.ExitCode != nil && *m.ExitCode == 0:
-			r.Status = muster.Stopped
+			r.Status = model.Stopped
 		}
 	}
 	return r
@@ -155,7 +155,7 @@ func bare(addr string) string {
 }
 
 // inventory returns a report on the whole node, without the fields that identify the node.
-func (a *Agent) inventory(ctx context.Context) (*muster.ReportInstancesInput, error) {
+func (a *Agent) inventory(ctx context.Context) (*model.ReportInstancesInput, error) {
 	is, _ := a.identity()
 	a.mu.Lock() // before listing: later changes trigger another report
 	told, results := a.state.told, a.resultsLocked()
@@ -172,7 +172,7 @@ func (a *Agent) inventory(ctx context.Context) (*muster.ReportInstancesInput, er
 	if err != nil {
 		return nil, fmt.Errorf("list the instances: %w", err)
 	}
-	r := &muster.ReportInstancesInput{Instances: fit(v.reports(machines)), VolumeTasks: results}
+	r := &model.ReportInstancesInput{Instances: fit(v.reports(machines)), VolumeTasks: results}
 	r.Features = a.features() // restic may have been installed, or the server upgraded, since the node registered
 	a.withServices(r.Instances)
 	a.withRecords(r.Instances)
@@ -185,7 +185,7 @@ func (a *Agent) inventory(ctx context.Context) (*muster.ReportInstancesInput, er
 		if r.Images, err = host.Images(ctx); err != nil {
 			return nil, fmt.Errorf("list the images: %w", err)
 		}
-		r.Images = r.Images[:min(len(r.Images), muster.MaxImages)] // the registry would reject the whole report
+		r.Images = r.Images[:min(len(r.Images), model.MaxImages)] // the registry would reject the whole report
 	}
 	return r, a.inventoryVolumes(ctx, r)
 }
@@ -195,7 +195,7 @@ func (a *Agent) inventory(ctx context.Context) (*muster.ReportInstancesInput, er
 const maxOutputs = 512 << 10
 
 // fit shortens the outputs of ended machines to equal shares if they exceed maxOutputs.
-func fit(reports []muster.InstanceReportInput) []muster.InstanceReportInput {
+func fit(reports []model.InstanceReportInput) []model.InstanceReportInput {
 	total, ended := 0, 0
 	for k := range reports {
 		if reports[k].Output != "" {

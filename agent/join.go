@@ -13,9 +13,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -26,7 +26,7 @@ const maxSkew = 5 * time.Minute
 type JoinOptions struct {
 	StateDir  string          // of the agent; created if missing
 	Join      auth.Join       // address of the server, and the token
-	ID        muster.NodeID   // name for the node; default its earlier name, or else the hostname
+	ID        model.NodeID    // name for the node; default its earlier name, or else the hostname
 	UserAgent string          // default the client's
 	Transport *http.Transport // default the client's
 	Logger    *slog.Logger    // default none
@@ -62,7 +62,7 @@ func Join(ctx context.Context, o JoinOptions) (*Credentials, error) {
 		o.ID = cmp.Or(o.ID, before.joined.ID)
 		is.Used = before.joined.tokens()
 		o.Logger.Info("the node joins again with another token", "node", o.ID)
-	case muster.CodeOf(err) == muster.Invalid:
+	case model.CodeOf(err) == model.Invalid:
 		o.Logger.Warn("the node joins again because its stored credentials cannot be used", "err", err)
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, err
@@ -78,15 +78,15 @@ func Join(ctx context.Context, o JoinOptions) (*Credentials, error) {
 }
 
 // name returns the name for the node.
-func (o JoinOptions) name() (muster.NodeID, error) {
+func (o JoinOptions) name() (model.NodeID, error) {
 	if o.ID != "" {
 		return o.ID, nil
 	}
 	hostname, err := os.Hostname()
 	if err != nil {
-		return "", muster.InvalidField("id", "the hostname cannot be read (%v): name the node with --id", err)
+		return "", model.InvalidField("id", "the hostname cannot be read (%v): name the node with --id", err)
 	}
-	return muster.NodeID(hostname), nil
+	return model.NodeID(hostname), nil
 }
 
 // nodeKey reads the node's private key. It creates a new one if there is none, or if the file is damaged. A new key is
@@ -124,7 +124,7 @@ func (o JoinOptions) joinBy(ctx context.Context, is joined, key *ecdsa.PrivateKe
 			is.UID = answer.NodeUID
 			return o.keep(is, key, answer)
 		}
-		if code := muster.CodeOf(err); ctx.Err() != nil || code != muster.Unavailable && code != muster.Limit {
+		if code := model.CodeOf(err); ctx.Err() != nil || code != model.Unavailable && code != model.Limit {
 			return nil, err
 		}
 		select {
@@ -141,7 +141,7 @@ func (o JoinOptions) joinBy(ctx context.Context, is joined, key *ecdsa.PrivateKe
 
 // ask makes one attempt. It sends the token only to the server that issued it, which the pin identifies, and only if
 // the clocks agree. The first request, for the time, contains no token.
-func (o JoinOptions) ask(ctx context.Context, is joined, csr string) (*muster.Joined, error) {
+func (o JoinOptions) ask(ctx context.Context, is joined, csr string) (*model.Joined, error) {
 	token := o.Join.Token
 	clock, err := o.client(is.Server, auth.Trust{Pin: token.Pin, AnyTime: true}, "")
 	if err != nil {
@@ -160,7 +160,7 @@ func (o JoinOptions) ask(ctx context.Context, is joined, csr string) (*muster.Jo
 		return nil, err
 	}
 	defer func() { _ = api.Close() }()
-	return api.JoinNode(ctx, muster.JoinNodeInput{NodeID: is.ID, CSR: csr})
+	return api.JoinNode(ctx, model.JoinNodeInput{NodeID: is.ID, CSR: csr})
 }
 
 func (o JoinOptions) client(server string, trust auth.Trust, key string) (*client.Client, error) {
@@ -181,22 +181,22 @@ func compareClocks(here, there time.Time) error {
 	if off <= maxSkew {
 		return nil
 	}
-	return muster.Errorf(muster.Invalid,
+	return model.Errorf(model.Invalid,
 		"the clock of this machine (%s) is %s %s the server's (%s): synchronize both, for example with timedatectl set-ntp true, then join again",
 		here.UTC().Format(time.RFC3339), off.Round(time.Second), which, there.UTC().Format(time.RFC3339))
 }
 
 // keep stores the credentials from the server's answer. The file that marks the node as joined is written last.
-func (o JoinOptions) keep(is joined, key *ecdsa.PrivateKey, answer *muster.Joined) (*Credentials, error) {
+func (o JoinOptions) keep(is joined, key *ecdsa.PrivateKey, answer *model.Joined) (*Credentials, error) {
 	c := &Credentials{dir: o.StateDir, joined: is, key: key}
 	access, err := auth.ParseKey(answer.Key)
 	if err != nil {
-		return nil, muster.Errorf(muster.Internal,
+		return nil, model.Errorf(model.Internal,
 			"the server accepted the node without returning a valid access key: see its log")
 	}
 	c.access = access.Text()
 	if c.Secure() {
-		if err := c.keep(muster.Certificates{Certificate: answer.Certificate, CA: answer.CA}); err != nil {
+		if err := c.keep(model.Certificates{Certificate: answer.Certificate, CA: answer.CA}); err != nil {
 			return nil, fmt.Errorf("store the node's certificate: %w", err)
 		}
 	}

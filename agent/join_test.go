@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -84,7 +84,7 @@ func newGate(t *testing.T, then time.Time) *gate {
 }
 
 // admit is the answer that lets a node in.
-func (g *gate) admit(csr string, uid muster.NodeUID) string {
+func (g *gate) admit(csr string, uid model.NodeUID) string {
 	public, err := auth.ParseRequest(csr)
 	if err != nil {
 		g.t.Error(err)
@@ -120,7 +120,7 @@ func (g *gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		g.t.Errorf("it asks before its key is on disk: %v", err)
 	}
 	var request struct {
-		Variables struct{ Input muster.JoinNodeInput }
+		Variables struct{ Input model.JoinNodeInput }
 	}
 	if err := json.NewDecoder(r.Body).Decode(&request); err != nil {
 		g.t.Error(err)
@@ -154,7 +154,7 @@ func (g *gate) requests() int {
 	return len(g.asked)
 }
 
-func refusal(code muster.Code, message string) func(int, string) (int, string) {
+func refusal(code model.Code, message string) func(int, string) (int, string) {
 	return func(int, string) (int, string) {
 		body, _ := json.Marshal(map[string]any{"errors": []any{map[string]any{"message": message, "extensions": map[string]any{"code": code}}}})
 		return 200, string(body)
@@ -240,7 +240,7 @@ func TestJoin_SendsNothingToStrangers(t *testing.T) {
 	o := g.options()
 	o.Join.Port = int(between.at.Port())
 	_, err := agent.Join(t.Context(), o)
-	if muster.CodeOf(err) != muster.Unauthenticated || !strings.Contains(err.Error(), "may be intercepted") {
+	if model.CodeOf(err) != model.Unauthenticated || !strings.Contains(err.Error(), "may be intercepted") {
 		t.Errorf("got %v", err)
 	}
 	if n := between.requests() + len(between.others); n != 0 {
@@ -273,7 +273,7 @@ func TestJoin_TellsOfClocksThatAreOff(t *testing.T) {
 			}
 			continue
 		}
-		if muster.CodeOf(err) != muster.Invalid || !strings.Contains(err.Error(), "timedatectl") {
+		if model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), "timedatectl") {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
@@ -300,18 +300,18 @@ var skew = regexp.MustCompile(`is (\S+) (ahead of|behind) the server's \(\d{4}-.
 func TestJoin_Refusals(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer func(g *gate) func(int, string) (int, string)
-		code   muster.Code
+		code   model.Code
 		want   string
 	}{
 		"used": {func(*gate) func(int, string) (int, string) {
-			return refusal(muster.Forbidden, "the join token t-1 has been used")
-		}, muster.Forbidden, "has been used"},
+			return refusal(model.Forbidden, "the join token t-1 has been used")
+		}, model.Forbidden, "has been used"},
 		"expired": {func(*gate) func(int, string) (int, string) {
-			return refusal(muster.Unauthenticated, "the join token t-1 expired")
-		}, muster.Unauthenticated, "expired"},
+			return refusal(model.Unauthenticated, "the join token t-1 expired")
+		}, model.Unauthenticated, "expired"},
 		"the name is taken": {func(*gate) func(int, string) (int, string) {
-			return refusal(muster.AlreadyExists, "the name node-a belongs to the node at")
-		}, muster.AlreadyExists, "node-a"},
+			return refusal(model.AlreadyExists, "the name node-a belongs to the node at")
+		}, model.AlreadyExists, "node-a"},
 		"another's certificate": {func(g *gate) func(int, string) (int, string) {
 			key, err := auth.NewKey()
 			if err != nil {
@@ -322,17 +322,17 @@ func TestJoin_Refusals(t *testing.T) {
 				t.Fatal(err)
 			}
 			return func(int, string) (int, string) { return 200, g.admit(csr, "n-1") }
-		}, muster.Internal, "not this node's"},
+		}, model.Internal, "not this node's"},
 		"no key": {func(g *gate) func(int, string) (int, string) {
 			return func(_ int, csr string) (int, string) {
 				return 200, strings.Replace(g.admit(csr, "n-1"), "muster_k-7_", "muster_k-8_", 1)
 			}
-		}, muster.Internal, "valid access key"},
+		}, model.Internal, "valid access key"},
 	} {
 		g := newGate(t, time.Now())
 		g.answer = c.answer(g)
 		_, err := g.join()
-		if muster.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.want) {
+		if model.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s with %q", name, err, c.code, c.want)
 		}
 		if g.requests() != 1 {
@@ -348,21 +348,21 @@ func TestOpenCredentials_Refuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		file  string
 		spoil func(path string) error
-		code  muster.Code
+		code  model.Code
 		want  string
 	}{
-		"a key that others read": {"node.key", func(p string) error { return os.Chmod(p, 0o644) }, muster.Forbidden, "chmod 600"},
-		"an access key, too":     {"access.key", func(p string) error { return os.Chmod(p, 0o640) }, muster.Forbidden, "chmod 600"},
-		"a key that is lost":     {"node.key", os.Remove, muster.Invalid, "join the node again"},
-		"a lost certificate":     {"node.crt", os.Remove, muster.Invalid, "join the node again"},
-		"half an access key":     {"access.key", func(p string) error { return os.Truncate(p, 20) }, muster.Invalid, "typo"},
-		"garbage":                {"joined.json", func(p string) error { return os.Truncate(p, 3) }, muster.Invalid, "joined.json"},
-		"a lost authority":       {"ca.crt", os.Remove, muster.Invalid, "join the node again"},
-		"no authority":           {"ca.crt", func(p string) error { return os.Truncate(p, 0) }, muster.Invalid, "authorities"},
+		"a key that others read": {"node.key", func(p string) error { return os.Chmod(p, 0o644) }, model.Forbidden, "chmod 600"},
+		"an access key, too":     {"access.key", func(p string) error { return os.Chmod(p, 0o640) }, model.Forbidden, "chmod 600"},
+		"a key that is lost":     {"node.key", os.Remove, model.Invalid, "join the node again"},
+		"a lost certificate":     {"node.crt", os.Remove, model.Invalid, "join the node again"},
+		"half an access key":     {"access.key", func(p string) error { return os.Truncate(p, 20) }, model.Invalid, "typo"},
+		"garbage":                {"joined.json", func(p string) error { return os.Truncate(p, 3) }, model.Invalid, "joined.json"},
+		"a lost authority":       {"ca.crt", os.Remove, model.Invalid, "join the node again"},
+		"no authority":           {"ca.crt", func(p string) error { return os.Truncate(p, 0) }, model.Invalid, "authorities"},
 		"another's certificate": {"node.crt", func(p string) error {
 			other := identity(t, newCA(t, time.Now()), auth.NodeIdentity(clusterUID, "n-1"), time.Now())
 			return os.WriteFile(p, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: other.Certificate[0]}), 0o600)
-		}, muster.Invalid, "not this node's"},
+		}, model.Invalid, "not this node's"},
 	} {
 		g := newGate(t, time.Now())
 		if _, err := g.join(); err != nil {
@@ -371,7 +371,7 @@ func TestOpenCredentials_Refuses(t *testing.T) {
 		if err := c.spoil(filepath.Join(g.dir, c.file)); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := agent.OpenCredentials(g.dir); muster.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.want) {
+		if _, err := agent.OpenCredentials(g.dir); model.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestAgent_LaunchesOnANudge(t *testing.T) {
@@ -23,7 +23,7 @@ func TestAgent_LaunchesOnANudge(t *testing.T) {
 		if status := a.nudge(id, 2, 1); status != 202 {
 			t.Errorf("the nudge was answered with %d", status)
 		}
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		if time.Since(began) != 0 {
 			t.Errorf("it took %s", time.Since(began))
 		}
@@ -36,9 +36,9 @@ func TestAgent_LaunchesOnANudge(t *testing.T) {
 		if diff := cmp.Diff(want, m.Spec); diff != "" {
 			t.Error(diff)
 		}
-		seen := muster.InstanceReportInput{
+		seen := model.InstanceReportInput{
 			Machine: "k3f9-i-1-1", Epoch: "e1", ID: "i-1", Name: "name-i-1",
-			Generation: 1, Status: muster.Running, PID: &m.PID,
+			Generation: 1, Status: model.Running, PID: &m.PID,
 			Addr: "10.213.7.3", CPULimit: 25, MemLimitMB: 128, BaseImage: "minimal",
 		}
 		if diff := cmp.Diff(seen, w.cloud.seen(id)); diff != "" {
@@ -51,9 +51,9 @@ func TestAgent_HealsALostNudgeByABeat(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
 		id := w.cloud.launch()
-		w.want(id, muster.Provisioning)
+		w.want(id, model.Provisioning)
 		pass(10 * time.Second)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 	})
 }
 
@@ -61,7 +61,7 @@ func TestAgent_ReportsProvisioningWhileItLaunches(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.host.OnLaunch(func(ctx context.Context, _ driver.Spec) error { pause(ctx, time.Minute); return nil })
 		a := w.start()
-		ids := []muster.InstanceID{}
+		ids := []model.InstanceID{}
 		for range 6 { // more than are launched at once
 			ids = append(ids, w.cloud.launch())
 		}
@@ -71,13 +71,13 @@ func TestAgent_ReportsProvisioningWhileItLaunches(t *testing.T) {
 			t.Errorf("of 6 instances %d are in the report that has applied %d", len(report.Instances), report.AppliedRevision)
 		}
 		for _, r := range report.Instances {
-			if r.Status != muster.Provisioning {
+			if r.Status != model.Provisioning {
 				t.Errorf("%s is reported as %s", r.Machine, r.Status)
 			}
 		}
 		pass(3 * time.Minute)
 		for _, id := range ids {
-			w.want(id, muster.Running)
+			w.want(id, model.Running)
 		}
 	})
 }
@@ -112,7 +112,7 @@ func TestAgent_ReportsALaunchThatFailed(t *testing.T) {
 		a := w.start()
 		id := w.cloud.launch()
 		pass(time.Hour)
-		w.want(id, muster.Failed)
+		w.want(id, model.Failed)
 		if seen := w.cloud.seen(id); seen.Reason != "the host lacks a tool" {
 			t.Errorf("it was reported as %+v", seen)
 		}
@@ -120,10 +120,10 @@ func TestAgent_ReportsALaunchThatFailed(t *testing.T) {
 		a.stop()
 		a = w.start()
 		pass(time.Hour)
-		w.want(id, muster.Failed) // what failed is not tried again
+		w.want(id, model.Failed) // what failed is not tried again
 		w.cloud.start(id)
 		a.nudge(id, 3, 2)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		if n := w.host.Launches("k3f9-i-1-2"); n != 1 {
 			t.Errorf("the second generation was launched %d times", n)
 		}
@@ -136,7 +136,7 @@ func TestAgent_ReportsAnImageThatIsNotThere(t *testing.T) {
 		w.host.SetImages("other")
 		id := w.cloud.launch()
 		pass(15 * time.Second)
-		w.want(id, muster.Failed)
+		w.want(id, model.Failed)
 		if newest, _ := w.cloud.report(); !slices.Equal(newest.Images, []string{"other"}) {
 			t.Errorf("the images were reported as %v", newest.Images)
 		}
@@ -161,7 +161,7 @@ func TestAgent_LaunchesWhatVanishedAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		pass(time.Minute)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		if n := w.host.Launches("k3f9-i-1-1"); n != 2 {
 			t.Errorf("it was launched %d times", n)
 		}

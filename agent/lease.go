@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // leaseClock returns the time by which leases count; 0 if the driver has no leases.
@@ -17,14 +17,14 @@ func (a *Agent) leaseClock() time.Duration {
 	return 0
 }
 
-func hasLeases(desired *muster.Assignments) bool {
-	leased := func(w *muster.Assignment) bool { return w.Lease > 0 }
+func hasLeases(desired *model.Assignments) bool {
+	leased := func(w *model.Assignment) bool { return w.Lease > 0 }
 	return desired != nil && slices.ContainsFunc(desired.Instances, leased)
 }
 
 // renewLeases renews the leases of the assignments. They count from asked, the time of the request, so a response that
 // was delayed extends nothing.
-func (a *Agent) renewLeases(ctx context.Context, desired *muster.Assignments, asked time.Duration) {
+func (a *Agent) renewLeases(ctx context.Context, desired *model.Assignments, asked time.Duration) {
 	host, ok := a.o.Driver.(driver.Leases)
 	if !ok {
 		return

@@ -16,11 +16,11 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 const secret = "do-not-log-this"
@@ -150,25 +150,25 @@ func pass(d time.Duration) {
 }
 
 // nudgeNow tells of an instance what holds now.
-func (r *running) nudgeNow(w *world, id muster.InstanceID) int {
+func (r *running) nudgeNow(w *world, id model.InstanceID) int {
 	revision, incarnation := w.cloud.now()
 	return r.nudge(id, revision, incarnation)
 }
 
 // nudge calls the agent's port as a registry does.
-func (r *running) nudge(id muster.InstanceID, revision, incarnation int64) int {
+func (r *running) nudge(id model.InstanceID, revision, incarnation int64) int {
 	body := fmt.Sprintf(`{"instance":%q,"desiredRevision":%d,"incarnation":%d}`, id, revision, incarnation)
 	return r.post(id, body)
 }
 
-func (r *running) post(id muster.InstanceID, body string) int {
+func (r *running) post(id model.InstanceID, body string) int {
 	rec := httptest.NewRecorder()
 	r.Handler().ServeHTTP(rec, httptest.NewRequest(http.MethodPost, "/instances/"+string(id)+"/provision", strings.NewReader(body)))
 	synctest.Wait()
 	return rec.Code
 }
 
-func (w *world) want(id muster.InstanceID, status muster.InstanceStatus) {
+func (w *world) want(id model.InstanceID, status model.InstanceStatus) {
 	w.t.Helper()
 	if got := w.cloud.status(id); got != status {
 		w.t.Errorf("%s is %s (%s), want %s", id, got, w.cloud.seen(id).Reason, status)

@@ -5,14 +5,14 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // mend repairs the damaged records of machines from the registry's assignments, and returns the machines as they are
 // afterwards. If a record cannot be repaired, it becomes a condition of the node, and the machine stays unchanged.
 func (a *Agent) mend(ctx context.Context, machines []driver.Status) []driver.Status {
-	var found []muster.NodeConditionInput
+	var found []model.NodeConditionInput
 	mended := false
 	for _, m := range machines {
 		if m.Damage == "" {
@@ -23,8 +23,8 @@ func (a *Agent) mend(ctx context.Context, machines []driver.Status) []driver.Sta
 			mended = true
 			continue
 		}
-		found = append(found, muster.NodeConditionInput{
-			Code: muster.RecordDamaged, Object: m.Spec.Instance,
+		found = append(found, model.NodeConditionInput{
+			Code: model.RecordDamaged, Object: m.Spec.Instance,
 			Message: "the record of machine " + m.Spec.Machine + " is damaged: " +
 				m.Damage + "; it cannot be rewritten: " + err.Error() +
 				". Restart the instance, or terminate it if it is no longer needed",
@@ -52,7 +52,7 @@ func (a *Agent) mendOne(ctx context.Context, machine string) error {
 	if desired == nil {
 		return errors.New("the server has not sent the settings of the instance yet")
 	}
-	i := slices.IndexFunc(desired.Instances, func(w *muster.Assignment) bool { return w.Machine == machine })
+	i := slices.IndexFunc(desired.Instances, func(w *model.Assignment) bool { return w.Machine == machine })
 	if i < 0 {
 		return errors.New("the server has no such instance on this node")
 	}

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestAgent_ReadsTheCopyOfADamagedIdentity(t *testing.T) {
@@ -82,7 +82,7 @@ func TestAgent_NamesTheFileOfDamagedServiceRecords(t *testing.T) {
 }
 
 // conditions are those of the newest heartbeat.
-func (w *world) conditions() (found []muster.NodeConditionInput) {
+func (w *world) conditions() (found []model.NodeConditionInput) {
 	w.cloud.with(func() {
 		if w.cloud.beat.Conditions != nil {
 			found = *w.cloud.beat.Conditions
@@ -136,7 +136,7 @@ func TestAgent_MendsADamagedRecord(t *testing.T) {
 					return
 				}
 				found := w.conditions()
-				if len(found) != 1 || found[0].Code != muster.RecordDamaged || found[0].Object != "i-1" || !strings.Contains(found[0].Message, "machine.json") {
+				if len(found) != 1 || found[0].Code != model.RecordDamaged || found[0].Object != "i-1" || !strings.Contains(found[0].Message, "machine.json") {
 					t.Errorf("it reports %+v", found)
 				}
 			})

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -16,9 +16,9 @@ const (
 
 // nudge is the message of a registry after the desired state of an instance has changed.
 type nudge struct {
-	Instance        muster.InstanceID `json:"instance"`
-	DesiredRevision int64             `json:"desiredRevision"`
-	Incarnation     int64             `json:"incarnation"`
+	Instance        model.InstanceID `json:"instance"`
+	DesiredRevision int64            `json:"desiredRevision"`
+	Incarnation     int64            `json:"incarnation"`
 }
 
 // Handler serves the agent's port: nudges, /healthz and /identity. It reveals nothing about the instances on the node.
@@ -37,20 +37,20 @@ func (a *Agent) provision(w http.ResponseWriter, r *http.Request) {
 	var n nudge
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxNudge)).Decode(&n); err != nil {
 		if _, large := errors.AsType[*http.MaxBytesError](err); large {
-			refuse(w, http.StatusRequestEntityTooLarge, muster.Limit, "a nudge has at most 4 KiB")
+			refuse(w, http.StatusRequestEntityTooLarge, model.Limit, "a nudge has at most 4 KiB")
 			return
 		}
-		refuse(w, http.StatusBadRequest, muster.Invalid,
+		refuse(w, http.StatusBadRequest, model.Invalid,
 			`a nudge is JSON such as {"instance": "i-1", "desiredRevision": 7, "incarnation": 2}`)
 		return
 	}
 	if string(n.Instance) != r.PathValue("id") {
-		refuse(w, http.StatusBadRequest, muster.Invalid, "the path and the body name different instances")
+		refuse(w, http.StatusBadRequest, model.Invalid, "the path and the body name different instances")
 		return
 	}
 	is, ok := a.identity()
 	if !ok || n.Incarnation != is.Incarnation {
-		refuse(w, http.StatusConflict, muster.Conflict, "this agent has another incarnation: read its registration")
+		refuse(w, http.StatusConflict, model.Conflict, "this agent has another incarnation: read its registration")
 		return
 	}
 	a.mu.Lock()
@@ -66,13 +66,13 @@ func (a *Agent) provision(w http.ResponseWriter, r *http.Request) {
 func (a *Agent) identify(w http.ResponseWriter, _ *http.Request) {
 	is, ok := a.identity()
 	if !ok {
-		refuse(w, http.StatusServiceUnavailable, muster.Unavailable, "the agent is still starting: try again")
+		refuse(w, http.StatusServiceUnavailable, model.Unavailable, "the agent is still starting: try again")
 		return
 	}
 	answer(w, http.StatusOK, struct {
-		UID         muster.NodeUID `json:"uid"`
-		ID          muster.NodeID  `json:"id"`
-		Incarnation int64          `json:"incarnation"`
+		UID         model.NodeUID `json:"uid"`
+		ID          model.NodeID  `json:"id"`
+		Incarnation int64         `json:"incarnation"`
 	}{is.UID, a.o.ID, is.Incarnation})
 }
 
@@ -82,9 +82,9 @@ func answer(w http.ResponseWriter, status int, body any) {
 	_ = json.NewEncoder(w).Encode(body) // the caller may be gone
 }
 
-func refuse(w http.ResponseWriter, status int, code muster.Code, message string) {
+func refuse(w http.ResponseWriter, status int, code model.Code, message string) {
 	answer(w, status, struct {
-		Code    muster.Code `json:"code"`
-		Message string      `json:"message"`
+		Code    model.Code `json:"code"`
+		Message string     `json:"message"`
 	}{code, message})
 }

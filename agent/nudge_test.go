@@ -11,9 +11,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestAgent_TakesNudgesOnly(t *testing.T) {
@@ -91,7 +91,7 @@ func TestAgent_ServesItsPort(t *testing.T) {
 	}
 	r := begin(t, a)
 	defer r.stop()
-	var in muster.RegisterNodeInput
+	var in model.RegisterNodeInput
 	eventually(t, func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -102,7 +102,7 @@ func TestAgent_ServesItsPort(t *testing.T) {
 		return true
 	})
 	hostname, _ := os.Hostname()
-	if in.Addr != "127.0.0.1" || in.Port == 0 || in.CPUCount < 1 || in.MemoryMB < 1 || in.BootID == "" || in.Role != muster.Compute || string(in.ID) != hostname {
+	if in.Addr != "127.0.0.1" || in.Port == 0 || in.CPUCount < 1 || in.MemoryMB < 1 || in.BootID == "" || in.Role != model.Compute || string(in.ID) != hostname {
 		t.Errorf("it registered as %+v", in)
 	}
 	url := fmt.Sprintf("http://%s:%d/healthz", in.Addr, in.Port)

@@ -6,9 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -33,7 +33,7 @@ func playJoined(t *testing.T, test func(t *testing.T, w *world)) {
 // wrongDatabase answers as a server does that has another database than the node's.
 func wrongDatabase(call string) error {
 	if call == "AgentRequests" {
-		return muster.Errorf(muster.Forbidden, "farewell")
+		return model.Errorf(model.Forbidden, "farewell")
 	}
 	return auth.ErrUnknownKey()
 }
@@ -54,13 +54,13 @@ func TestAgent_WaitsForTheRightDatabase(t *testing.T) {
 				id := w.cloud.launch()
 				a := w.start()
 				pass(15 * time.Second)
-				w.want(id, muster.Running)
+				w.want(id, model.Running)
 				if !atWork {
 					a.stop()
 				}
 				w.cloud.with(func() { w.cloud.fail = wrongDatabase })
 				if atWork {
-					w.cloud.asks <- muster.AgentRequest{} // ends the connection for requests
+					w.cloud.asks <- model.AgentRequest{} // ends the connection for requests
 				} else {
 					a = w.start()
 				}
@@ -86,7 +86,7 @@ func TestAgent_WaitsForTheRightDatabase(t *testing.T) {
 				}
 				next := w.cloud.launch()
 				pass(30 * time.Second)
-				w.want(next, muster.Running)
+				w.want(next, model.Running)
 			})
 		})
 	}
@@ -100,12 +100,12 @@ func TestAgent_OutlivesAWrongDatabaseForAMoment(t *testing.T) {
 		w.cloud.with(func() {
 			w.cloud.fail = func(call string) error {
 				if call == "AgentRequests" {
-					return muster.Errorf(muster.Forbidden, "farewell")
+					return model.Errorf(model.Forbidden, "farewell")
 				}
 				return nil
 			}
 		})
-		w.cloud.asks <- muster.AgentRequest{}
+		w.cloud.asks <- model.AgentRequest{}
 		pass(time.Minute)
 		a.wantGoingOn(t)
 		w.cloud.with(func() { w.cloud.fail = nil })
@@ -120,7 +120,7 @@ func TestAgent_EndsWhenItsKeyIsRefusedForGood(t *testing.T) {
 		change func(*agent.Options)
 		err    error
 	}{
-		"the key was revoked":                     {nil, muster.Errorf(muster.Unauthenticated, "the key was revoked")},
+		"the key was revoked":                     {nil, model.Errorf(model.Unauthenticated, "the key was revoked")},
 		"a key that was given by hand":            {func(o *agent.Options) { o.Credentials = nil }, auth.ErrUnknownKey()},
 		"another server, which was given by hand": {func(o *agent.Options) { o.OtherServer = true }, auth.ErrUnknownKey()},
 	} {
@@ -130,7 +130,7 @@ func TestAgent_EndsWhenItsKeyIsRefusedForGood(t *testing.T) {
 				w.cloud.fail = func(string) error { return c.err }
 				a := w.start()
 				<-a.ended
-				if muster.CodeOf(a.err) != muster.Unauthenticated {
+				if model.CodeOf(a.err) != model.Unauthenticated {
 					t.Errorf("it ended with %v", a.err)
 				}
 			})

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/deploy"
+	"github.com/muster-cloud/muster/model"
 )
 
 // vacatingPorts publishes node ports, and first moves the agent away if a service asks for the agent's port.
@@ -17,9 +17,9 @@ type vacatingPorts struct {
 	agent *Agent
 }
 
-func (p vacatingPorts) Publish(ctx context.Context, ports []deploy.Port) (map[muster.ServiceID]error, error) {
+func (p vacatingPorts) Publish(ctx context.Context, ports []deploy.Port) (map[model.ServiceID]error, error) {
 	own := p.agent.listeningPort()
-	collides := func(port deploy.Port) bool { return port.Protocol == muster.TCP && port.Port == own }
+	collides := func(port deploy.Port) bool { return port.Protocol == model.TCP && port.Port == own }
 	var stays error
 	if slices.ContainsFunc(ports, collides) {
 		stays = p.agent.vacatePort(ctx, own)
@@ -46,7 +46,7 @@ func (a *Agent) listeningPort() int {
 // vacatePort moves the agent from its port to Options.AlternatePort for good. The error says why the agent stays.
 func (a *Agent) vacatePort(ctx context.Context, own int) error {
 	if a.o.AlternatePort == 0 || a.o.AlternatePort == own {
-		return muster.Errorf(muster.Conflict, "muster's agent on this node listens on port %d: publish another port, "+
+		return model.Errorf(model.Conflict, "muster's agent on this node listens on port %d: publish another port, "+
 			"or give the agent another one with --listen", own)
 	}
 	a.portMu.Lock()
@@ -54,7 +54,7 @@ func (a *Agent) vacatePort(ctx context.Context, own int) error {
 	next := port{address: withPort(a.port.address, a.o.AlternatePort), secure: a.port.secure}
 	var err error
 	if next.listener, err = listen(ctx, next.address); err != nil {
-		return muster.Errorf(muster.Conflict,
+		return model.Errorf(model.Conflict,
 			"muster's agent on this node listens on port %d and cannot move: %w", own, err)
 	}
 	if err := a.state.file.update(func(is *identity) { is.Port = a.o.AlternatePort }); err != nil {

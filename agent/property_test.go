@@ -12,9 +12,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // judge is a driver that says what no agent may do, and that dies with its agent.
@@ -50,7 +50,7 @@ func (j *judge) Remove(ctx context.Context, machine string) error {
 	j.cloud.with(func() {
 		allowed := j.cloud.named[machine]
 		for _, w := range j.cloud.instances {
-			if w.Desired == muster.WantTerminated && (w.Machine == machine || isEarlier(machine, w)) {
+			if w.Desired == model.WantTerminated && (w.Machine == machine || isEarlier(machine, w)) {
 				allowed = true
 			}
 		}
@@ -73,7 +73,7 @@ func (j *judge) spare(ctx context.Context, machine string) {
 	}
 	for _, m := range all {
 		j.cloud.with(func() {
-			w := j.cloud.instances[muster.InstanceID(m.Spec.Instance)]
+			w := j.cloud.instances[model.InstanceID(m.Spec.Instance)]
 			if m.Spec.Machine == machine && m.State == driver.Running && w != nil && time.Now().Before(w.drains) && !j.cloud.named[machine] {
 				j.cloud.fault("%s is ended and was to go on for %s", machine, time.Until(w.drains))
 			}
@@ -128,8 +128,8 @@ func (h *history) begin() {
 // event is something that happens; all of it is drawn before anything does.
 type event struct {
 	what   string
-	id     muster.InstanceID // there may be none of that id
-	n      int               // how much of it, 0 to 39
+	id     model.InstanceID // there may be none of that id
+	n      int              // how much of it, 0 to 39
 	really bool
 }
 
@@ -141,7 +141,7 @@ func events() *rapid.Generator[event] {
 	}
 	return rapid.Custom(func(t *rapid.T) event {
 		return event{
-			what: rapid.SampledFrom(kinds).Draw(t, "what"), id: muster.InstanceIDOf(int64(rapid.IntRange(1, 3).Draw(t, "id"))),
+			what: rapid.SampledFrom(kinds).Draw(t, "what"), id: model.InstanceIDOf(int64(rapid.IntRange(1, 3).Draw(t, "id"))),
 			n: rapid.IntRange(0, 39).Draw(t, "n"), really: rapid.Bool().Draw(t, "really"),
 		}
 	})
@@ -212,15 +212,15 @@ func (h *history) converged() {
 	for id, w := range h.cloud.instances {
 		m := h.machine(w.Machine)
 		live := m != nil && m.State != driver.Exited
-		ended := w.status == muster.Stopped || w.status == muster.Failed
+		ended := w.status == model.Stopped || w.status == model.Failed
 		ok := false
 		switch w.Desired {
-		case muster.WantTerminated:
-			ok = w.status == muster.Terminated && m == nil
-		case muster.WantStopped:
-			ok = w.status == muster.Stopped && !live
-		case muster.WantRunning:
-			ok = w.status == muster.Running && live && *w.seen.PID == m.PID || ended && !live
+		case model.WantTerminated:
+			ok = w.status == model.Terminated && m == nil
+		case model.WantStopped:
+			ok = w.status == model.Stopped && !live
+		case model.WantRunning:
+			ok = w.status == model.Running && live && *w.seen.PID == m.PID || ended && !live
 		}
 		if !ok {
 			h.cloud.fault("%s should be %s and is %s: %+v", id, w.Desired, w.status, m)
@@ -228,7 +228,7 @@ func (h *history) converged() {
 	}
 	for _, name := range h.host.Machines() {
 		m := h.machine(name)
-		w := h.cloud.instances[muster.InstanceID(m.Spec.Instance)]
+		w := h.cloud.instances[model.InstanceID(m.Spec.Instance)]
 		if m.State != driver.Exited && m.Spec.Generation != w.Generation {
 			h.cloud.fault("%s runs and generation %d of it is wanted", name, w.Generation)
 		}

@@ -3,8 +3,8 @@ package agent
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Images downloads images from the registry to the node.
@@ -60,7 +60,7 @@ func (a *Agent) wantedLocked(machine string) bool {
 	}
 	for _, w := range a.state.desired.Instances {
 		if w.Machine == machine {
-			return w.Desired == muster.WantRunning && !w.Ended
+			return w.Desired == model.WantRunning && !w.Ended
 		}
 	}
 	return false
@@ -99,7 +99,7 @@ func (a *Agent) retire(machines []driver.Status) (remove func() error) {
 	known := a.state.desired != nil
 	if known {
 		for _, w := range a.state.desired.Instances {
-			if w.Desired != muster.WantTerminated {
+			if w.Desired != model.WantTerminated {
 				used[w.ImageDigest] = true
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // digest is that of some image.
@@ -72,7 +72,7 @@ func (s *store) using() map[string]bool {
 }
 
 // launchOf launches from an image of the registry's.
-func (c *cloud) launchOf(digest string) muster.InstanceID {
+func (c *cloud) launchOf(digest string) model.InstanceID {
 	id := c.launch()
 	c.with(func() {
 		c.instances[id].BaseImage, c.instances[id].ImageDigest = "web", digest
@@ -86,7 +86,7 @@ func pulling(t *testing.T, s *store, test func(t *testing.T, w *world, a *runnin
 	s.has = map[string]bool{}
 	play(t, func(t *testing.T, w *world) {
 		w.images = s
-		w.host.SetImages("minimal", muster.ImageRef("web", digest("a")), muster.ImageRef("web", digest("b")))
+		w.host.SetImages("minimal", model.ImageRef("web", digest("a")), model.ImageRef("web", digest("b")))
 		test(t, w, w.start())
 	})
 }
@@ -94,22 +94,22 @@ func pulling(t *testing.T, s *store, test func(t *testing.T, w *world, a *runnin
 func TestAgent_PullsBeforeItLaunches(t *testing.T) {
 	s := &store{takes: 10 * time.Minute}
 	pulling(t, s, func(t *testing.T, w *world, a *running) {
-		var waiting []muster.InstanceID
+		var waiting []model.InstanceID
 		for range 6 { // more than are launched at once
 			waiting = append(waiting, w.cloud.launchOf(digest("a")))
 		}
 		own := w.cloud.launch()
 		a.nudgeNow(w, own)
 		pass(time.Minute)
-		w.want(own, muster.Running) // it needs nothing, and waits for nobody
+		w.want(own, model.Running) // it needs nothing, and waits for nobody
 		for _, id := range waiting {
-			if r := w.cloud.seen(id); r.Status != muster.Provisioning || r.Reason != "pulling image web" || r.ImageDigest != digest("a") {
+			if r := w.cloud.seen(id); r.Status != model.Provisioning || r.Reason != "pulling image web" || r.ImageDigest != digest("a") {
 				t.Errorf("while its image comes %s is reported as %+v", id, r)
 			}
 		}
 		pass(10 * time.Minute)
 		for _, id := range waiting {
-			w.want(id, muster.Running)
+			w.want(id, model.Running)
 			r := w.cloud.seen(id)
 			if spec := w.machine(r.Machine).Spec; r.Reason != "" || spec.Image != "web" || spec.ImageDigest != digest("a") {
 				t.Errorf("%s is reported as %+v and was launched from %s of %q", id, r, spec.Image, spec.ImageDigest)
@@ -119,25 +119,25 @@ func TestAgent_PullsBeforeItLaunches(t *testing.T) {
 }
 
 func TestAgent_GivesUpAPullThatIsNotWanted(t *testing.T) {
-	for name, end := range map[string]func(*cloud, muster.InstanceID) bool{"terminated": (*cloud).terminate, "stopped": (*cloud).stop} {
+	for name, end := range map[string]func(*cloud, model.InstanceID) bool{"terminated": (*cloud).terminate, "stopped": (*cloud).stop} {
 		t.Run(name, func(t *testing.T) {
 			s := &store{takes: 24 * time.Hour}
 			pulling(t, s, func(t *testing.T, w *world, a *running) {
 				id := w.cloud.launchOf(digest("a"))
 				a.nudgeNow(w, id)
-				w.want(id, muster.Provisioning)
+				w.want(id, model.Provisioning)
 				end(w.cloud, id)
 				a.nudgeNow(w, id)
 				pass(time.Minute)
 				if s.ended != 1 {
 					t.Errorf("%d pulls were given up", s.ended)
 				}
-				if status := w.cloud.status(id); status != muster.Terminated && status != muster.Stopped {
+				if status := w.cloud.status(id); status != model.Terminated && status != model.Stopped {
 					t.Errorf("it is %s", status)
 				}
 				other := w.cloud.launch()
 				a.nudgeNow(w, other)
-				w.want(other, muster.Running)
+				w.want(other, model.Running)
 			})
 		})
 	}
@@ -149,7 +149,7 @@ func TestAgent_ReportsAPullThatFailed(t *testing.T) {
 		id := w.cloud.launchOf(digest("a"))
 		a.nudgeNow(w, id)
 		pass(time.Minute)
-		w.want(id, muster.Failed)
+		w.want(id, model.Failed)
 		if r := w.cloud.seen(id); r.Reason != "pull image web: the checksum is another" {
 			t.Errorf("it is reported as %+v", r)
 		}
@@ -160,7 +160,7 @@ func TestAgent_ReportsAPullThatFailed(t *testing.T) {
 		w.cloud.start(id)
 		a.nudgeNow(w, id)
 		pass(time.Minute)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 	})
 }
 
@@ -176,7 +176,7 @@ func TestAgent_EndsDuringAPull(t *testing.T) {
 		}
 		w.start()
 		pass(2 * time.Hour)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 	})
 }
 
@@ -198,7 +198,7 @@ func TestAgent_SaysWhichImagesAreUsed(t *testing.T) {
 		a.nudgeNow(w, comes)
 		check("while they come", digest("a"), digest("b"))
 		pass(5 * time.Minute)
-		w.want(runs, muster.Running)
+		w.want(runs, model.Running)
 		w.cloud.terminate(comes)
 		a.nudgeNow(w, comes)
 		pass(time.Minute)

@@ -12,19 +12,19 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestAgent_LeavesAPayloadThatEndedAlone(t *testing.T) {
 	cases := map[string]struct {
 		command []string
-		status  muster.InstanceStatus
+		status  model.InstanceStatus
 		code    int
 	}{
-		"in success": {[]string{"exit", "0", "bye"}, muster.Stopped, 0},
-		"in failure": {[]string{"exit", "7", "ouch"}, muster.Failed, 7},
+		"in success": {[]string{"exit", "0", "bye"}, model.Stopped, 0},
+		"in failure": {[]string{"exit", "7", "ouch"}, model.Failed, 7},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -58,7 +58,7 @@ func TestAgent_ReportsAnEndAtOnce(t *testing.T) {
 		began := time.Now()
 		w.host.Exit("k3f9-i-1-1", 3, "")
 		synctest.Wait()
-		w.want(id, muster.Failed)
+		w.want(id, model.Failed)
 		if time.Since(began) != 0 || w.cloud.seen(id).Reason != "exited with status 3" {
 			t.Errorf("after %s: %+v", time.Since(began), w.cloud.seen(id))
 		}
@@ -80,7 +80,7 @@ func TestAgent_StopsAndStartsOnTheSameDisk(t *testing.T) {
 		a.nudge(id, 2, 1)
 		w.cloud.stop(id)
 		a.nudge(id, 3, 1)
-		w.want(id, muster.Stopped)
+		w.want(id, model.Stopped)
 		if m := w.machine("k3f9-i-1-1"); m == nil || m.State != driver.Exited {
 			t.Errorf("it is %+v after it was stopped", m)
 		}
@@ -93,7 +93,7 @@ func TestAgent_StopsAndStartsOnTheSameDisk(t *testing.T) {
 		})
 		w.cloud.start(id)
 		a.nudge(id, 4, 1)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		if before != "1" {
 			t.Errorf("the second generation read %q from its disk", before)
 		}
@@ -108,18 +108,18 @@ func TestAgent_RestartsOneGenerationAfterTheOther(t *testing.T) {
 		a := w.start()
 		id := w.cloud.launch("stubborn") // ends only by force
 		a.nudge(id, 2, 1)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		w.cloud.restart(id)
 		began := time.Now()
 		a.nudge(id, 3, 1)
-		w.want(id, muster.Provisioning)
+		w.want(id, model.Provisioning)
 		newest, _ := w.cloud.report()
 		report := newest.Instances
-		if len(report) != 2 || report[0].Status != muster.Stopping || report[1].Status != muster.Provisioning {
+		if len(report) != 2 || report[0].Status != model.Stopping || report[1].Status != model.Provisioning {
 			t.Errorf("while the old one is being stopped the report is %+v", report)
 		}
 		pass(10 * time.Second)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		if m := w.machine("k3f9-i-1-2"); m == nil || m.Started.Sub(began) != 10*time.Second {
 			t.Errorf("the new one is %+v", m)
 		}
@@ -127,7 +127,7 @@ func TestAgent_RestartsOneGenerationAfterTheOther(t *testing.T) {
 }
 
 func TestAgent_LeavesALaterGenerationAlone(t *testing.T) {
-	for _, desired := range []muster.DesiredStatus{muster.WantRunning, muster.WantStopped} {
+	for _, desired := range []model.DesiredStatus{model.WantRunning, model.WantStopped} {
 		t.Run(string(desired), func(t *testing.T) {
 			play(t, func(t *testing.T, w *world) {
 				a := w.start()
@@ -160,9 +160,9 @@ func TestAgent_IsNotStoppedWhileAnEarlierGenerationRuns(t *testing.T) {
 		w.cloud.stop(id)
 		a.nudgeNow(w, id)
 		pass(9 * time.Second)
-		w.want(id, muster.Stopping)
+		w.want(id, model.Stopping)
 		pass(time.Second)
-		w.want(id, muster.Stopped)
+		w.want(id, model.Stopped)
 		if n := w.host.Launches("k3f9-i-1-2"); n != 0 {
 			t.Errorf("the second generation was launched %d times", n)
 		}
@@ -177,7 +177,7 @@ func TestAgent_TerminatesAndConfirmsByAbsence(t *testing.T) {
 			a.nudgeNow(w, id)
 			w.cloud.terminate(id)
 			a.nudgeNow(w, id)
-			w.want(id, muster.Terminated)
+			w.want(id, model.Terminated)
 		}
 		if got := w.host.Machines(); len(got) != 0 {
 			t.Errorf("there still are %v", got)
@@ -191,7 +191,7 @@ func TestAgent_StopsBeforeALaunchThatNeverWas(t *testing.T) {
 		id := w.cloud.launch()
 		w.cloud.stop(id)
 		pass(15 * time.Second)
-		w.want(id, muster.Stopped)
+		w.want(id, model.Stopped)
 		if n := w.host.Launches("k3f9-i-1-1"); n != 0 {
 			t.Errorf("it was launched %d times", n)
 		}
@@ -202,7 +202,7 @@ func TestAgent_KeepsWhatTheRegistryLeavesOut(t *testing.T) {
 	forget := map[string]func(*cloud){
 		"in the same history": func(c *cloud) { c.hide(true) },
 		"in another history": func(c *cloud) {
-			c.with(func() { c.epoch, c.revision, c.instances, c.known = "e2", 1, map[muster.InstanceID]*wish{}, false })
+			c.with(func() { c.epoch, c.revision, c.instances, c.known = "e2", 1, map[model.InstanceID]*wish{}, false })
 		},
 	}
 	for name, change := range forget {
@@ -220,9 +220,9 @@ func TestAgent_KeepsWhatTheRegistryLeavesOut(t *testing.T) {
 					t.Fatalf("it is %+v", m)
 				}
 				last, _ := w.cloud.report()
-				want := []muster.InstanceReportInput{{
+				want := []model.InstanceReportInput{{
 					Machine: "k3f9-i-1-1", Epoch: "e1", ID: "i-1", Name: "name-i-1",
-					Generation: 1, Status: muster.Running, PID: &pid,
+					Generation: 1, Status: model.Running, PID: &pid,
 					Addr: "10.213.7.3", CPULimit: 25, MemLimitMB: 128, BaseImage: "minimal",
 				}}
 				if diff := cmp.Diff(want, last.Instances); diff != "" || !slices.Contains(last.Images, "new") {
@@ -243,7 +243,7 @@ func TestAgent_AdoptsWhatAnotherHistoryWants(t *testing.T) {
 		if seen := w.cloud.seen(id); seen.Epoch != "e2" || w.host.Launches("k3f9-i-1-1") != 1 {
 			t.Errorf("it is reported as %+v", seen)
 		}
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 	})
 }
 
@@ -272,7 +272,7 @@ func TestAgent_RemovesWhatTheRegistryNames(t *testing.T) {
 				if got := w.host.Machines(); !slices.Equal(got, []string{"k3f9-i-2-1"}) {
 					t.Errorf("the machines are %v", got)
 				}
-				w.want(keep, muster.Running)
+				w.want(keep, model.Running)
 			})
 		})
 	}
@@ -306,9 +306,9 @@ func TestAgent_TriesAStepThatFailedAgain(t *testing.T) {
 		a.nudge(id, 2, 1)
 		w.cloud.terminate(id)
 		a.nudge(id, 3, 1)
-		w.want(id, muster.Terminating)
+		w.want(id, model.Terminating)
 		pass(time.Minute)
-		w.want(id, muster.Terminated)
+		w.want(id, model.Terminated)
 		if left := d.left.Load(); left != -1 {
 			t.Errorf("it was tried %d times, want 4", 3-left)
 		}
@@ -327,7 +327,7 @@ func pause(ctx context.Context, d time.Duration) {
 func unavailable(call string) func(string) error {
 	return func(name string) error {
 		if call == "" || name == call {
-			return muster.Errorf(muster.Unavailable, "the registry is away")
+			return model.Errorf(model.Unavailable, "the registry is away")
 		}
 		return nil
 	}

@@ -5,25 +5,25 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
 // Registry has the methods of a registry that an agent needs. *client.Client implements it.
 type Registry interface {
-	RegisterNode(ctx context.Context, input muster.RegisterNodeInput) (*client.Registration, error)
-	Heartbeat(ctx context.Context, input muster.HeartbeatInput) (*muster.Beat, error)
-	Assignments(ctx context.Context, uid muster.NodeUID, incarnation int64) (*muster.Assignments, error)
-	Peers(ctx context.Context, uid muster.NodeUID, incarnation int64) (*muster.Peers, error)
-	ReportInstances(ctx context.Context, input muster.ReportInstancesInput) (remove []string, err error)
+	RegisterNode(ctx context.Context, input model.RegisterNodeInput) (*client.Registration, error)
+	Heartbeat(ctx context.Context, input model.HeartbeatInput) (*model.Beat, error)
+	Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error)
+	Peers(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Peers, error)
+	ReportInstances(ctx context.Context, input model.ReportInstancesInput) (remove []string, err error)
 }
 
 // final reports whether an error ends the agent, because it must not register again by itself or will never be
 // accepted.
 func final(err error) bool {
-	switch muster.CodeOf(err) {
-	case muster.Superseded, muster.DuplicateIdentity, muster.Forbidden:
+	switch model.CodeOf(err) {
+	case model.Superseded, model.DuplicateIdentity, model.Forbidden:
 		return true
 	}
 	return false
@@ -32,10 +32,10 @@ func final(err error) bool {
 // hopeless reports whether a first registration failed for a reason that only a change of the agent's settings can
 // solve.
 func (a *Agent) hopeless(err error) bool {
-	switch muster.CodeOf(err) {
-	case muster.Invalid, muster.AlreadyExists:
+	switch model.CodeOf(err) {
+	case model.Invalid, model.AlreadyExists:
 		return true
-	case muster.Unauthenticated:
+	case model.Unauthenticated:
 		return a.o.Credentials == nil || a.o.OtherServer || !auth.IsOtherCluster(err)
 	}
 	return final(err)
@@ -87,7 +87,7 @@ func (a *Agent) whenever(ctx context.Context, due signal, failure string, ask fu
 			return err
 		case a.refusedByOther(err):
 			continue // registering raises due again
-		case muster.CodeOf(err) == muster.UnknownNode:
+		case model.CodeOf(err) == model.UnknownNode:
 			a.unknown() // registering raises due again
 			if unknown++; unknown == 1 {
 				continue

@@ -4,13 +4,13 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
 // Renewer is an optional ability of a Registry: it renews a node's certificate. *client.Client implements it.
 type Renewer interface {
-	RenewCertificate(ctx context.Context, csr string) (*muster.Certificates, error)
+	RenewCertificate(ctx context.Context, csr string) (*model.Certificates, error)
 }
 
 const (

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -41,7 +41,7 @@ func (i *issuer) set(ca *auth.CA, fail error) {
 	i.ca, i.fail = ca, fail
 }
 
-func (i *issuer) RenewCertificate(_ context.Context, csr string) (*muster.Certificates, error) {
+func (i *issuer) RenewCertificate(_ context.Context, csr string) (*model.Certificates, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.at = append(i.at, time.Now())
@@ -59,7 +59,7 @@ func (i *issuer) RenewCertificate(_ context.Context, csr string) (*muster.Certif
 	if err != nil {
 		return nil, err
 	}
-	return &muster.Certificates{
+	return &model.Certificates{
 		Certificate: string(auth.EncodeBundle([]*x509.Certificate{leaf})), CA: string(auth.EncodeBundle(i.ca.Roots())),
 	}, nil
 }
@@ -119,7 +119,7 @@ func TestAgent_RenewsItsCertificate(t *testing.T) {
 		if n := i.asked(); n != 0 {
 			t.Errorf("it was renewed %d times before two thirds of its life", n)
 		}
-		i.set(ca, muster.Errorf(muster.Unavailable, "not now"))
+		i.set(ca, model.Errorf(model.Unavailable, "not now"))
 		pass(day)
 		tries := i.asked()
 		if tries < 20 || tries > 60 {
@@ -206,7 +206,7 @@ type foreigner struct {
 	other *auth.CA
 }
 
-func (f foreigner) RenewCertificate(ctx context.Context, csr string) (*muster.Certificates, error) {
+func (f foreigner) RenewCertificate(ctx context.Context, csr string) (*model.Certificates, error) {
 	issued, err := f.issuer.RenewCertificate(ctx, csr)
 	if err == nil {
 		issued.CA = string(auth.EncodeBundle(f.other.Roots()))

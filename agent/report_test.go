@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestAgent_ReportsAreTriedUntilTaken(t *testing.T) {
@@ -25,8 +25,8 @@ func TestAgent_ReportsAreTriedUntilTaken(t *testing.T) {
 		tries := w.cloud.times("ReportInstances")
 		w.cloud.with(func() { w.cloud.fail = nil })
 		pass(10 * time.Second)
-		w.want(id, muster.Failed)
-		w.want(other, muster.Stopped)
+		w.want(id, model.Failed)
+		w.want(other, model.Stopped)
 		newest, n := w.cloud.report()
 		if n != taken+1 {
 			t.Errorf("%d reports were taken after the registry was back, want the newest one only", n-taken)
@@ -83,7 +83,7 @@ func TestAgent_FitsItsReportsIntoWhatARegistryTakes(t *testing.T) {
 			return 1
 		})
 		a := w.start()
-		var id muster.InstanceID
+		var id model.InstanceID
 		for range 250 {
 			id = w.cloud.launch("shout")
 		}

@@ -7,10 +7,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/agentport"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -18,14 +18,14 @@ import (
 // questions about the node, and answers them. *client.Client implements it.
 type Requests interface {
 	// AgentRequests calls each for every request until the connection is lost.
-	AgentRequests(ctx context.Context, uid muster.NodeUID, incarnation int64, each func(muster.AgentRequest)) error
-	AnswerAgentRequest(ctx context.Context, input muster.AgentAnswerInput) (wanted bool, err error)
+	AgentRequests(ctx context.Context, uid model.NodeUID, incarnation int64, each func(model.AgentRequest)) error
+	AnswerAgentRequest(ctx context.Context, input model.AgentAnswerInput) (wanted bool, err error)
 }
 
 // Sessions is an optional ability of a Registry: it connects the streams of commands.
 type Sessions interface {
 	// ServeExec connects to a session, calls run to run its command, and returns after the command has ended.
-	ServeExec(ctx context.Context, session string, run func(context.Context, client.ExecStreams) muster.ExecExited) error
+	ServeExec(ctx context.Context, session string, run func(context.Context, client.ExecStreams) model.ExecExited) error
 }
 
 const (
@@ -65,7 +65,7 @@ func (a *Agent) attendOnce(ctx context.Context, registry Requests, logs driver.L
 	a.mu.Lock()
 	a.state.hangUp = hangUp
 	a.mu.Unlock()
-	err := registry.AgentRequests(connected, is.UID, is.Incarnation, func(request muster.AgentRequest) {
+	err := registry.AgentRequests(connected, is.UID, is.Incarnation, func(request model.AgentRequest) {
 		if request.ID == agentport.NudgeID {
 			a.fetchDue.raise()
 			return
@@ -83,11 +83,11 @@ func (a *Agent) attendOnce(ctx context.Context, registry Requests, logs driver.L
 	if ctx.Err() == nil && connected.Err() != nil {
 		return nil // the node registers again, which raises attendDue
 	}
-	if ctx.Err() == nil && muster.CodeOf(err) == muster.Unavailable && time.Since(began) > a.interval() {
+	if ctx.Err() == nil && model.CodeOf(err) == model.Unavailable && time.Since(began) > a.interval() {
 		a.attendDue.raise()
 		return nil
 	}
-	if muster.CodeOf(err) == muster.Forbidden {
+	if model.CodeOf(err) == model.Forbidden {
 		return a.dismissed(ctx, err)
 	}
 	return err
@@ -101,63 +101,63 @@ func (a *Agent) dismissed(ctx context.Context, farewell error) error {
 	switch {
 	case joined && auth.IsOtherCluster(err):
 		return err
-	case muster.CodeOf(err) == muster.Unauthenticated:
-		return muster.Errorf(muster.Forbidden, "%w", err)
+	case model.CodeOf(err) == model.Unauthenticated:
+		return model.Errorf(model.Forbidden, "%w", err)
 	case joined && err != nil:
 		return err
 	case joined: // the key is valid: a server with another database refused it for a moment
-		return muster.Errorf(muster.Unavailable, "%w", farewell)
+		return model.Errorf(model.Unavailable, "%w", farewell)
 	}
 	return farewell
 }
 
 // answerTo handles a request and returns the answer.
-func (a *Agent) answerTo(ctx context.Context, logs driver.Logs, request muster.AgentRequest) muster.AgentAnswerInput {
+func (a *Agent) answerTo(ctx context.Context, logs driver.Logs, request model.AgentRequest) model.AgentAnswerInput {
 	switch {
 	case request.Check != nil:
 		return a.answerCheck(*request.Check)
 	case request.Exec != nil:
 		return a.answerExec(ctx, *request.Exec)
 	case request.Log == nil:
-		return unanswered(muster.Invalid, "this agent does not support the request: upgrade it")
+		return unanswered(model.Invalid, "this agent does not support the request: upgrade it")
 	}
 	part, err := readLog(ctx, logs, *request.Log)
 	if errors.Is(err, driver.ErrNotFound) {
-		return unanswered(muster.NotFound, "there is no machine "+muster.Printable(request.Log.Machine, 80))
+		return unanswered(model.NotFound, "there is no machine "+model.Printable(request.Log.Machine, 80))
 	}
 	if err != nil {
 		a.o.Logger.Error("a log cannot be read", "node", a.o.ID, "machine", request.Log.Machine, "err", err)
-		return unanswered(muster.Internal, muster.Storable(err.Error(), 1000))
+		return unanswered(model.Internal, model.Storable(err.Error(), 1000))
 	}
-	return muster.AgentAnswerInput{Offset: part.Offset, Data: part.Data, End: part.End, Ended: part.Ended}
+	return model.AgentAnswerInput{Offset: part.Offset, Data: part.Data, End: part.End, Ended: part.Ended}
 }
 
-func (a *Agent) answerCheck(request muster.CheckRequest) muster.AgentAnswerInput {
+func (a *Agent) answerCheck(request model.CheckRequest) model.AgentAnswerInput {
 	if err := a.services.ReportCheck(request); err != nil {
-		return unanswered(muster.CodeOf(err), muster.Printable(err.Error(), 1000))
+		return unanswered(model.CodeOf(err), model.Printable(err.Error(), 1000))
 	}
-	return muster.AgentAnswerInput{}
+	return model.AgentAnswerInput{}
 }
 
 // answerExec accepts a command, which then runs in the background.
-func (a *Agent) answerExec(ctx context.Context, request muster.ExecRequest) muster.AgentAnswerInput {
+func (a *Agent) answerExec(ctx context.Context, request model.ExecRequest) model.AgentAnswerInput {
 	if _, ok := a.o.Registry.(Sessions); !ok {
-		return unanswered(muster.Invalid, "this agent cannot connect a command's streams")
+		return unanswered(model.Invalid, "this agent cannot connect a command's streams")
 	}
 	if _, ok := a.o.Driver.(driver.Exec); !ok {
-		return unanswered(muster.Invalid, "this node cannot run commands in instances")
+		return unanswered(model.Invalid, "this node cannot run commands in instances")
 	}
 	a.sessions.Go(func() { a.run(ctx, request) })
-	return muster.AgentAnswerInput{}
+	return model.AgentAnswerInput{}
 }
 
-func unanswered(code muster.Code, message string) muster.AgentAnswerInput {
-	return muster.AgentAnswerInput{Code: &code, Message: message}
+func unanswered(code model.Code, message string) model.AgentAnswerInput {
+	return model.AgentAnswerInput{Code: &code, Message: message}
 }
 
 // readLog reads a part of a log. If the request says so, it waits up to logWait for output.
-func readLog(ctx context.Context, logs driver.Logs, r muster.LogRequest) (driver.LogPart, error) {
-	read := driver.LogRead{Offset: r.Offset, Tail: r.Tail, Limit: max(1, min(r.Limit, muster.MaxLogData))}
+func readLog(ctx context.Context, logs driver.Logs, r model.LogRequest) (driver.LogPart, error) {
+	read := driver.LogRead{Offset: r.Offset, Tail: r.Tail, Limit: max(1, min(r.Limit, model.MaxLogData))}
 	look := firstLook
 	for until := time.Now().Add(logWait); ; look = min(2*look, longestLook) {
 		part, err := readPart(ctx, logs, r, read)
@@ -169,7 +169,7 @@ func readLog(ctx context.Context, logs driver.Logs, r muster.LogRequest) (driver
 }
 
 // readPart reads a part of the log of a machine, or of a process in it.
-func readPart(ctx context.Context, logs driver.Logs, r muster.LogRequest, read driver.LogRead) (driver.LogPart, error) {
+func readPart(ctx context.Context, logs driver.Logs, r model.LogRequest, read driver.LogRead) (driver.LogPart, error) {
 	if r.Process == "" {
 		return logs.ReadLog(ctx, r.Machine, read)
 	}

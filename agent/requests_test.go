@@ -7,13 +7,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 // AgentRequests is a connection; the request with the id 0 is its end.
-func (c *cloud) AgentRequests(ctx context.Context, uid muster.NodeUID, incarnation int64, each func(muster.AgentRequest)) error {
+func (c *cloud) AgentRequests(ctx context.Context, uid model.NodeUID, incarnation int64, each func(model.AgentRequest)) error {
 	c.mu.Lock()
 	err := c.called("AgentRequests")
 	if err == nil {
@@ -27,7 +27,7 @@ func (c *cloud) AgentRequests(ctx context.Context, uid muster.NodeUID, incarnati
 		select {
 		case request := <-c.asks:
 			if request.ID == 0 {
-				return muster.Errorf(muster.Unavailable, "the connection is lost")
+				return model.Errorf(model.Unavailable, "the connection is lost")
 			}
 			each(request)
 		case <-ctx.Done():
@@ -36,13 +36,13 @@ func (c *cloud) AgentRequests(ctx context.Context, uid muster.NodeUID, incarnati
 	}
 }
 
-func (c *cloud) AnswerAgentRequest(_ context.Context, in muster.AgentAnswerInput) (bool, error) {
+func (c *cloud) AnswerAgentRequest(_ context.Context, in model.AgentAnswerInput) (bool, error) {
 	c.answers <- in
 	return true, in.Validate()
 }
 
-func (c *cloud) ask(id int64, r *muster.LogRequest) muster.AgentAnswerInput {
-	c.asks <- muster.AgentRequest{ID: id, Log: r}
+func (c *cloud) ask(id int64, r *model.LogRequest) model.AgentAnswerInput {
+	c.asks <- model.AgentRequest{ID: id, Log: r}
 	return <-c.answers
 }
 
@@ -67,23 +67,23 @@ func TestAgent_AnswersWhatItsRegistryAsks(t *testing.T) {
 		speak <- "one"
 		synctest.Wait()
 		const machine = "k3f9-i-1-1"
-		a := w.cloud.ask(7, &muster.LogRequest{Machine: machine, Limit: 100})
+		a := w.cloud.ask(7, &model.LogRequest{Machine: machine, Limit: 100})
 		if a.ID != 7 || a.UID == "" || a.Incarnation != 1 || string(a.Data) != "one\n" || a.End != 4 || a.Ended || a.Code != nil {
 			t.Errorf("answered %+v", a)
 		}
 		began := time.Now()
 		time.AfterFunc(3*time.Second, func() { speak <- "two" })
-		if a = w.cloud.ask(8, &muster.LogRequest{Machine: machine, Offset: 4, Limit: 100, Wait: true}); string(a.Data) != "two\n" || time.Since(began) > 4*time.Second {
+		if a = w.cloud.ask(8, &model.LogRequest{Machine: machine, Offset: 4, Limit: 100, Wait: true}); string(a.Data) != "two\n" || time.Since(began) > 4*time.Second {
 			t.Errorf("what was waited for: %+v after %s", a, time.Since(began))
 		}
 		began = time.Now()
-		if a = w.cloud.ask(9, &muster.LogRequest{Machine: machine, Offset: 8, Limit: 100, Wait: true}); len(a.Data) != 0 || time.Since(began) > 15*time.Second {
+		if a = w.cloud.ask(9, &model.LogRequest{Machine: machine, Offset: 8, Limit: 100, Wait: true}); len(a.Data) != 0 || time.Since(began) > 15*time.Second {
 			t.Errorf("what does not come: %+v after %s", a, time.Since(began))
 		}
-		if a = w.cloud.ask(10, &muster.LogRequest{Machine: "k3f9-i-9-1", Limit: 100}); a.Code == nil || *a.Code != muster.NotFound {
+		if a = w.cloud.ask(10, &model.LogRequest{Machine: "k3f9-i-9-1", Limit: 100}); a.Code == nil || *a.Code != model.NotFound {
 			t.Errorf("a machine that is not: %+v", a)
 		}
-		if a = w.cloud.ask(11, nil); a.Code == nil || *a.Code != muster.Invalid {
+		if a = w.cloud.ask(11, nil); a.Code == nil || *a.Code != model.Invalid {
 			t.Errorf("what it does not know: %+v", a)
 		}
 	})
@@ -96,7 +96,7 @@ func TestAgent_ComesBackForRequests(t *testing.T) {
 		if n := len(w.cloud.times("AgentRequests")); n != 1 {
 			t.Fatalf("it connected %d times", n)
 		}
-		w.cloud.asks <- muster.AgentRequest{} // lost after a minute: again at once
+		w.cloud.asks <- model.AgentRequest{} // lost after a minute: again at once
 		synctest.Wait()
 		if n := len(w.cloud.times("AgentRequests")); n != 2 {
 			t.Fatalf("after a loss it had connected %d times", n)
@@ -109,7 +109,7 @@ func TestAgent_ComesBackForRequests(t *testing.T) {
 				return nil
 			}
 		})
-		w.cloud.asks <- muster.AgentRequest{}
+		w.cloud.asks <- model.AgentRequest{}
 		pass(time.Minute)
 		if n := len(w.cloud.times("AgentRequests")); n < 6 || n > 20 {
 			t.Errorf("in a minute without an answer it had connected %d times", n)
@@ -127,7 +127,7 @@ func TestAgent_SaysWhyItIsDismissed(t *testing.T) {
 		beat error
 		want string
 	}{
-		"its key was revoked":  {muster.Errorf(muster.Unauthenticated, "it was revoked: join anew"), "it was revoked: join anew"},
+		"its key was revoked":  {model.Errorf(model.Unauthenticated, "it was revoked: join anew"), "it was revoked: join anew"},
 		"for another reason":   {nil, "farewell"},
 		"and nobody says more": {errors.New("nobody listens"), "farewell"},
 	} {
@@ -137,7 +137,7 @@ func TestAgent_SaysWhyItIsDismissed(t *testing.T) {
 					w.cloud.fail = func(call string) error {
 						switch call {
 						case "AgentRequests":
-							return muster.Errorf(muster.Forbidden, "farewell")
+							return model.Errorf(model.Forbidden, "farewell")
 						case "Heartbeat":
 							return c.beat
 						}
@@ -151,7 +151,7 @@ func TestAgent_SaysWhyItIsDismissed(t *testing.T) {
 				default:
 					t.Fatal("it goes on")
 				}
-				if muster.CodeOf(r.err) != muster.Forbidden || r.err.Error() != c.want {
+				if model.CodeOf(r.err) != model.Forbidden || r.err.Error() != c.want {
 					t.Errorf("it ended with %v, want FORBIDDEN, %s", r.err, c.want)
 				}
 			})

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestAgent_AdoptsWhatRuns(t *testing.T) {
@@ -26,7 +26,7 @@ func TestAgent_AdoptsWhatRuns(t *testing.T) {
 		if m := w.machine("k3f9-i-1-1"); m.PID != pid || w.host.Launches("k3f9-i-1-1") != 1 {
 			t.Errorf("it was not adopted: %+v", m)
 		}
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		if *w.cloud.seen(id).PID != pid {
 			t.Errorf("its PID is reported as %d", *w.cloud.seen(id).PID)
 		}
@@ -45,18 +45,18 @@ func TestAgent_SeesTheHostShutDown(t *testing.T) {
 		pass(15 * time.Second)
 		w.host.Restart()
 		pass(15 * time.Second)
-		if s := w.cloud.seen(id); s.Status != muster.Provisioning || w.host.Launches("k3f9-i-1-1") != 1 {
+		if s := w.cloud.seen(id); s.Status != model.Provisioning || w.host.Launches("k3f9-i-1-1") != 1 {
 			t.Errorf("while the host shuts down, it is reported as %+v", s)
 		}
 		a.stop()
 		w.boot = "boot-2"
 		w.start()
 		pass(15 * time.Second)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 
 		w.host.Restart()
 		pass(10 * time.Minute) // the shutdown was aborted
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 	})
 }
 
@@ -81,27 +81,27 @@ func TestAgent_StartsAgainAfterTheHostWasRestarted(t *testing.T) {
 				w.cloud.with(func() { w.cloud.fail = unavailable("Assignments") })
 				a = w.start()
 				pass(time.Minute)
-				w.want(runs, muster.Running) // not known to have ended for good
-				a.stop()                     // before it could do anything
+				w.want(runs, model.Running) // not known to have ended for good
+				a.stop()                    // before it could do anything
 				w.cloud.with(func() { w.cloud.fail = nil })
 				a = w.start()
 				pass(time.Minute)
-				w.want(ended, muster.Failed)
-				w.want(stopped, muster.Stopped)
-				w.want(dropped, muster.Terminated)
+				w.want(ended, model.Failed)
+				w.want(stopped, model.Stopped)
+				w.want(dropped, model.Terminated)
 				if !able {
-					w.want(runs, muster.Failed)
+					w.want(runs, model.Failed)
 					w.cloud.with(func() { w.cloud.fail = unavailable("Assignments") })
 					a.stop()
 					w.start()
 					pass(time.Minute)
-					w.want(runs, muster.Failed)
+					w.want(runs, model.Failed)
 					return
 				}
-				w.want(runs, muster.Running)
+				w.want(runs, model.Running)
 				w.host.Exit("k3f9-i-1-1", 0, "") // now by itself
 				pass(time.Minute)
-				w.want(runs, muster.Stopped)
+				w.want(runs, model.Stopped)
 				for machine, want := range map[string]int{"k3f9-i-1-1": 2, "k3f9-i-2-1": 1, "k3f9-i-3-1": 1} {
 					if n := w.host.Launches(machine); n != want {
 						t.Errorf("%s was launched %d times, want %d", machine, n, want)
@@ -140,7 +140,7 @@ func TestAgent_AbandonsALaunchThatHangsAtItsEnd(t *testing.T) {
 		w.host.OnLaunch(nil)
 		w.start()
 		pass(15 * time.Second)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 	})
 }
 
@@ -152,7 +152,7 @@ func TestAgent_NeverLaunchesWhatWasNamedAsTerminated(t *testing.T) {
 		// It was taken out and its instance terminated while it could not be
 		// reached: its assignments are from before that.
 		w.cloud.with(func() {
-			w.cloud.instances[id].status, w.cloud.known = muster.Terminated, false
+			w.cloud.instances[id].status, w.cloud.known = model.Terminated, false
 			w.cloud.fail = unavailable("Assignments")
 		})
 		pass(time.Minute)
@@ -162,6 +162,6 @@ func TestAgent_NeverLaunchesWhatWasNamedAsTerminated(t *testing.T) {
 		w.cloud.with(func() { w.cloud.fail = nil })
 		next := w.cloud.launch()
 		pass(time.Minute)
-		w.want(next, muster.Running)
+		w.want(next, model.Running)
 	})
 }

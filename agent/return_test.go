@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -40,7 +40,7 @@ func TestAgent_JoinsAnewWithWhatRuns(t *testing.T) {
 		a := w.start()
 		id := w.cloud.launch()
 		pass(15 * time.Second)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		pid := w.machine("k3f9-i-1-1").PID
 		a.stop()
 

@@ -3,14 +3,14 @@ package agent
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Router connects the node's instances with those of other nodes.
 type Router interface {
 	// Route sets the routes for these peers. It is called when the peers have changed, and with every heartbeat,
 	// because other programs on the host may have changed the routes.
-	Route(ctx context.Context, peers *muster.Peers) error
+	Route(ctx context.Context, peers *model.Peers) error
 }
 
 // repairer is a Router that also repairs the network without knowing the peers, for example after other programs on the
@@ -18,7 +18,7 @@ type Router interface {
 type repairer interface {
 	// Repair repairs the network and returns the problems that it cannot repair. It is called with every heartbeat,
 	// also while the registry is unreachable. address is the address that the node registers with.
-	Repair(ctx context.Context, address string) []muster.NodeConditionInput
+	Repair(ctx context.Context, address string) []model.NodeConditionInput
 }
 
 // watcher is a Router that also reports when other programs on the host have changed what Repair repairs.
@@ -29,11 +29,11 @@ type watcher interface {
 
 // peerFollower is a registry that returns only what has changed among the peers.
 type peerFollower interface {
-	PeerChanges(ctx context.Context, uid muster.NodeUID, incarnation int64, since string) (*muster.PeerChanges, error)
+	PeerChanges(ctx context.Context, uid model.NodeUID, incarnation int64, since string) (*model.PeerChanges, error)
 }
 
 // fetchPeers returns the present peers. known has those of the last fetch, or is nil.
-func (a *Agent) fetchPeers(ctx context.Context, is identity, known *muster.Peers) (*muster.Peers, error) {
+func (a *Agent) fetchPeers(ctx context.Context, is identity, known *model.Peers) (*model.Peers, error) {
 	follower, ok := a.o.Registry.(peerFollower)
 	if !ok || known == nil {
 		return a.o.Registry.Peers(ctx, is.UID, is.Incarnation)

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // router remembers the tags of the peers that it was given.
@@ -18,7 +18,7 @@ type router struct {
 	err  error
 }
 
-func (r *router) Route(_ context.Context, peers *muster.Peers) error {
+func (r *router) Route(_ context.Context, peers *model.Peers) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.tags = append(r.tags, peers.Tag)
@@ -101,11 +101,11 @@ func TestAgent_WithoutARouterAsksForNoPeers(t *testing.T) {
 // repairingRouter finds problems that it cannot repair.
 type repairingRouter struct {
 	router
-	conditions []muster.NodeConditionInput
+	conditions []model.NodeConditionInput
 	repairs    int
 }
 
-func (r *repairingRouter) Repair(context.Context, string) []muster.NodeConditionInput {
+func (r *repairingRouter) Repair(context.Context, string) []model.NodeConditionInput {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.repairs++
@@ -120,7 +120,7 @@ func (r *repairingRouter) repaired() int {
 
 func TestAgent_ReportsConditionsWithItsBeats(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
-		r := &repairingRouter{conditions: []muster.NodeConditionInput{{Code: "B"}, {Code: "A", Object: "svc-2"}, {Code: "A", Object: "svc-1"}}}
+		r := &repairingRouter{conditions: []model.NodeConditionInput{{Code: "B"}, {Code: "A", Object: "svc-2"}, {Code: "A", Object: "svc-1"}}}
 		w.router = r
 		w.start()
 		told := func() (all []string) {

@@ -4,11 +4,11 @@ import (
 	"context"
 	"maps"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // deployment returns the options for the manager of services.
@@ -41,7 +41,7 @@ func (a *Agent) wantServices(machines []driver.Status) {
 	wanted := make([]deploy.Machine, 0, len(desired.Instances))
 	for _, w := range desired.Instances {
 		in := deploy.Machine{
-			Name: w.Machine, Addr: w.Addr, Running: running[w.Machine] && w.Desired == muster.WantRunning,
+			Name: w.Machine, Addr: w.Addr, Running: running[w.Machine] && w.Desired == model.WantRunning,
 			Services: w.Services, Told: fetched,
 		}
 		if m, _ := all[diskOf(w.Machine)].drained(k, fetched); m != nil {
@@ -64,7 +64,7 @@ func (a *Agent) wantServices(machines []driver.Status) {
 const maxCheckOutputs = 256 << 10
 
 // withServices adds the status of services to the reports of their machines, and shortens long output of checks.
-func (a *Agent) withServices(reports []muster.InstanceReportInput) {
+func (a *Agent) withServices(reports []model.InstanceReportInput) {
 	total, outputs := 0, 0
 	for i := range reports {
 		reports[i].Services = a.services.Reports(reports[i].Machine)
@@ -82,7 +82,7 @@ func (a *Agent) withServices(reports []muster.InstanceReportInput) {
 			for k := range s.Checks {
 				c := &s.Checks[k]
 				for encoded(c.Output) > maxCheckOutputs/outputs && c.Output != "" {
-					c.Output = muster.Storable(c.Output, len(c.Output)/2)
+					c.Output = model.Storable(c.Output, len(c.Output)/2)
 				}
 			}
 		}
@@ -90,13 +90,13 @@ func (a *Agent) withServices(reports []muster.InstanceReportInput) {
 }
 
 // run connects to the session of a command, and runs the command in its machine.
-func (a *Agent) run(ctx context.Context, request muster.ExecRequest) {
+func (a *Agent) run(ctx context.Context, request model.ExecRequest) {
 	sessions, ok := a.o.Registry.(Sessions)
 	runner, able := a.o.Driver.(driver.Exec)
 	if !ok || !able {
 		return
 	}
-	err := sessions.ServeExec(ctx, request.Session, func(ctx context.Context, streams client.ExecStreams) muster.ExecExited {
+	err := sessions.ServeExec(ctx, request.Session, func(ctx context.Context, streams client.ExecStreams) model.ExecExited {
 		spec := driver.ExecSpec{Machine: request.Machine, Command: request.Command, Env: request.Env, User: request.User, Dir: request.Dir}
 		spec.Tools = request.Tools
 		if spec.User == "" {
@@ -110,9 +110,9 @@ func (a *Agent) run(ctx context.Context, request muster.ExecRequest) {
 		exit, err := runner.Exec(ctx, spec,
 			driver.Streams{Stdin: streams.Stdin, Stdout: streams.Stdout, Stderr: streams.Stderr, Resize: resize})
 		if err != nil {
-			return muster.ExecExited{Code: 126, Failure: muster.Storable(err.Error(), muster.MaxReasonBytes)}
+			return model.ExecExited{Code: 126, Failure: model.Storable(err.Error(), model.MaxReasonBytes)}
 		}
-		return muster.ExecExited{Code: exit.Code, Failure: exit.Failure}
+		return model.ExecExited{Code: exit.Code, Failure: exit.Failure}
 	})
 	if err != nil && ctx.Err() == nil {
 		a.o.Logger.Debug("the session of a command was lost", "node", a.o.ID, "machine", request.Machine, "err", err)
@@ -120,7 +120,7 @@ func (a *Agent) run(ctx context.Context, request muster.ExecRequest) {
 }
 
 // windows forwards the sizes of a terminal until stop is called.
-func windows(sizes <-chan muster.ExecSize) (out <-chan driver.Window, stop func()) {
+func windows(sizes <-chan model.ExecSize) (out <-chan driver.Window, stop func()) {
 	passed, quit, done := make(chan driver.Window), make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/renameio/v2"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // recordsName is the file with the records of services in a state directory.
@@ -27,7 +27,7 @@ type serviceRecord struct {
 }
 
 // serviceRecords are the records of the services on a node.
-type serviceRecords map[muster.ServiceID]serviceRecord
+type serviceRecords map[model.ServiceID]serviceRecord
 
 // readRecords reads the records that an earlier agent stored in a state directory.
 func readRecords(dir string) (serviceRecords, error) {
@@ -47,11 +47,11 @@ func readRecords(dir string) (serviceRecords, error) {
 }
 
 // recordsIn returns the records that come with assignments.
-func recordsIn(desired *muster.Assignments) serviceRecords {
+func recordsIn(desired *model.Assignments) serviceRecords {
 	records := serviceRecords{}
 	for _, i := range desired.Instances {
 		for _, s := range i.Services {
-			if s.Record != "" && s.Desired != muster.WantTerminated {
+			if s.Record != "" && s.Desired != model.WantTerminated {
 				records[s.ID] = serviceRecord{Disk: diskOf(i.Machine), Generation: s.Generation, Record: s.Record}
 			}
 		}
@@ -61,7 +61,7 @@ func recordsIn(desired *muster.Assignments) serviceRecords {
 
 // storeRecords replaces the stored records by those of new assignments. The agent has already reported the former ones,
 // because it registers before it fetches assignments.
-func (a *Agent) storeRecords(desired *muster.Assignments) {
+func (a *Agent) storeRecords(desired *model.Assignments) {
 	records := recordsIn(desired)
 	a.mu.Lock()
 	same := maps.Equal(a.state.records, records)
@@ -84,7 +84,7 @@ const maxRecords = 192 << 10
 
 // withRecords adds the records to the reported services. Before the agent has assignments, it also reports services
 // that it knows only from records, as PENDING. This says nothing about their processes.
-func (a *Agent) withRecords(reports []muster.InstanceReportInput) {
+func (a *Agent) withRecords(reports []model.InstanceReportInput) {
 	a.mu.Lock()
 	records, started := a.state.records, a.state.told == nil
 	a.mu.Unlock()
@@ -96,14 +96,14 @@ func (a *Agent) withRecords(reports []muster.InstanceReportInput) {
 			if r.Disk != diskOf(m.Machine) || total+encoded(r.Record) > maxRecords {
 				continue
 			}
-			at := slices.IndexFunc(m.Services, func(s muster.ServiceReportInput) bool { return s.ID == id })
+			at := slices.IndexFunc(m.Services, func(s model.ServiceReportInput) bool { return s.ID == id })
 			if at < 0 && !started {
 				continue
 			}
 			if at < 0 {
 				at = len(m.Services)
-				m.Services = append(m.Services, muster.ServiceReportInput{
-					ID: id, Generation: r.Generation, Status: muster.ServicePending, Health: muster.HealthUnknown,
+				m.Services = append(m.Services, model.ServiceReportInput{
+					ID: id, Generation: r.Generation, Status: model.ServicePending, Health: model.HealthUnknown,
 				})
 			}
 			m.Services[at].Record = r.Record

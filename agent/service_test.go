@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 // halting takes its time to list the machines, once: the slow-th time.
@@ -28,13 +28,13 @@ func (h *halting) List(ctx context.Context) ([]driver.Status, error) {
 }
 
 // service has an instance have a service.
-func (c *cloud) service(id muster.InstanceID, desired muster.DesiredStatus) {
+func (c *cloud) service(id model.InstanceID, desired model.DesiredStatus) {
 	c.with(func() {
 		c.revision++
 		w := c.instances[id]
 		w.since = c.revision
-		w.Services = []*muster.ServiceAssignment{{
-			ID: "svc-1", Generation: 1, Name: "web", Desired: desired, Command: []string{"stubborn"}, Restart: muster.RestartPolicy{}.WithDefaults(),
+		w.Services = []*model.ServiceAssignment{{
+			ID: "svc-1", Generation: 1, Name: "web", Desired: desired, Command: []string{"stubborn"}, Restart: model.RestartPolicy{}.WithDefaults(),
 		}}
 	})
 }
@@ -47,16 +47,16 @@ func TestAgent_SaysThatAServiceIsGoneOnceItIs(t *testing.T) {
 			play(t, func(t *testing.T, w *world) {
 				a := w.start()
 				id := w.cloud.launch()
-				w.cloud.service(id, muster.WantRunning)
+				w.cloud.service(id, model.WantRunning)
 				pass(30 * time.Second)
 				if !slices.Equal(w.host.Processes(), []string{"k3f9-i-1-1/svc-1"}) {
 					t.Fatalf("there are %v", w.host.Processes())
 				}
 				a.stop()
-				w.cloud.service(id, muster.WantTerminated)
+				w.cloud.service(id, model.WantTerminated)
 				_, before := w.cloud.report()
 				w.wrap = func(d driver.Driver) driver.Driver { return &halting{Fake: d.(*drivertest.Fake), slow: slow} }
-				w.cloud.confirming = func(in muster.ReportInstancesInput) {
+				w.cloud.confirming = func(in model.ReportInstancesInput) {
 					if in.AppliedRevision >= w.cloud.revision && len(in.Instances) == 1 && len(in.Instances[0].Services) == 0 && len(w.host.Processes()) > 0 {
 						t.Errorf("report %d confirms what it still has: %v", in.Sequence, w.host.Processes())
 					}

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/model"
 )
 
 // shutdownTime is the time after which an agent that still runs concludes that the host does not shut down.
@@ -33,15 +33,15 @@ func (v verb) done() failpoint.Step   { return failpoint.Step(v + ":done") }
 type step struct {
 	verb     verb
 	machine  string
-	wanted   *muster.Assignment // launch, relaunch: the assignment
-	subnet   string             // launch: the subnet of the instance's address
-	epoch    string             // launch: the epoch of the assignment
-	graceful bool               // remove: stop the machine first
+	wanted   *model.Assignment // launch, relaunch: the assignment
+	subnet   string            // launch: the subnet of the instance's address
+	epoch    string            // launch: the epoch of the assignment
+	graceful bool              // remove: stop the machine first
 }
 
 // place has everything that shares a disk: the assignment of an instance, and its machines by rising generation.
 type place struct {
-	wanted   *muster.Assignment // nil: the assignments do not contain it
+	wanted   *model.Assignment // nil: the assignments do not contain it
 	machines []driver.Status
 }
 
@@ -55,7 +55,7 @@ func diskOf(machine string) string {
 }
 
 // places groups assignments and machines by disk.
-func places(desired *muster.Assignments, machines []driver.Status) map[string]*place {
+func places(desired *model.Assignments, machines []driver.Status) map[string]*place {
 	all := map[string]*place{}
 	at := func(disk string) *place {
 		if all[disk] == nil {
@@ -121,17 +121,17 @@ func (p *place) next(k marks) (verb, string) {
 		return nothing, ""
 	}
 	switch p.wanted.Desired {
-	case muster.WantTerminated:
+	case model.WantTerminated:
 		if len(p.machines) > 0 {
 			return remove, p.machines[0].Spec.Machine
 		}
-	case muster.WantStopped:
+	case model.WantStopped:
 		for _, m := range p.machines {
 			if m.State != driver.Exited && m.Spec.Generation <= p.wanted.Generation {
 				return stop, m.Spec.Machine
 			}
 		}
-	case muster.WantRunning:
+	case model.WantRunning:
 		if !p.wanted.Ended {
 			return p.run(k)
 		}
@@ -171,7 +171,7 @@ func (p *place) drained(k marks, fetched time.Time) (machine *driver.Status, lef
 	}
 	for i := range p.machines {
 		m := &p.machines[i]
-		ends := p.wanted.Desired != muster.WantRunning || m.Spec.Generation < p.wanted.Generation
+		ends := p.wanted.Desired != model.WantRunning || m.Spec.Generation < p.wanted.Generation
 		if ends && m.State == driver.Running && m.Spec.Generation <= p.wanted.Generation {
 			return m, left
 		}
@@ -183,7 +183,7 @@ func (p *place) drained(k marks, fetched time.Time) (machine *driver.Status, lef
 // interrupted.
 func (p *place) revives(m driver.Status) bool {
 	w := p.wanted
-	return w != nil && w.Machine == m.Spec.Machine && w.Desired == muster.WantRunning && !w.Ended
+	return w != nil && w.Machine == m.Spec.Machine && w.Desired == model.WantRunning && !w.Ended
 }
 
 // stopsFirst reports whether a machine has to be stopped before it is removed.

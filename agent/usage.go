@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // measure regularly measures what the machines and the host use, for the heartbeats to report. Errors are logged once
@@ -46,7 +46,7 @@ type meter struct {
 }
 
 // read returns the usage since the last call; nil: there is no earlier reading to compare with.
-func (m *meter) read(ctx context.Context, stats driver.Stats) (*muster.UsageInput, error) {
+func (m *meter) read(ctx context.Context, stats driver.Stats) (*model.UsageInput, error) {
 	before := *m
 	*m = meter{}
 	machines, err := stats.Stats(ctx)
@@ -66,20 +66,20 @@ func (m *meter) read(ctx context.Context, stats driver.Stats) (*muster.UsageInpu
 	if before.at.IsZero() || span <= 0 {
 		return nil, nil
 	}
-	u := &muster.UsageInput{CPUPercent: share(host-before.host, span), MemoryMB: memory, Machines: []muster.MachineUsageInput{}}
+	u := &model.UsageInput{CPUPercent: share(host-before.host, span), MemoryMB: memory, Machines: []model.MachineUsageInput{}}
 	for name, now := range machines {
 		if then, ok := before.machines[name]; ok {
 			u.Machines = append(u.Machines, machineUsage(name, now, share(now.CPU-then.CPU, span)))
 		}
 	}
 	slices.SortFunc(u.Machines,
-		func(a, b muster.MachineUsageInput) int { return strings.Compare(a.Machine, b.Machine) })
-	u.Machines = u.Machines[:min(len(u.Machines), muster.MaxMachineUsages)]
+		func(a, b model.MachineUsageInput) int { return strings.Compare(a.Machine, b.Machine) })
+	u.Machines = u.Machines[:min(len(u.Machines), model.MaxMachineUsages)]
 	return u, nil
 }
 
-func machineUsage(name string, u driver.Usage, percent float64) muster.MachineUsageInput {
-	in := muster.MachineUsageInput{Machine: name, CPUPercent: percent, MemoryMB: mebibytes(u.Memory)}
+func machineUsage(name string, u driver.Usage, percent float64) model.MachineUsageInput {
+	in := model.MachineUsageInput{Machine: name, CPUPercent: percent, MemoryMB: mebibytes(u.Memory)}
 	if u.MemoryPeak > 0 {
 		peak := mebibytes(u.MemoryPeak)
 		in.MemoryPeakMB = &peak

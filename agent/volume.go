@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // inventoryVolumes adds the node's volumes to a report.
-func (a *Agent) inventoryVolumes(ctx context.Context, r *muster.ReportInstancesInput) error {
+func (a *Agent) inventoryVolumes(ctx context.Context, r *model.ReportInstancesInput) error {
 	host, ok := a.o.Driver.(driver.Volumes)
 	if !ok {
 		return nil
@@ -20,10 +20,10 @@ func (a *Agent) inventoryVolumes(ctx context.Context, r *muster.ReportInstancesI
 	if err != nil {
 		return fmt.Errorf("list the volumes: %w", err)
 	}
-	if len(names) > muster.MaxVolumes { // the registry would reject the whole report
+	if len(names) > model.MaxVolumes { // the registry would reject the whole report
 		a.o.Logger.Warn("the node has more volumes than the server accepts; the rest is not reported",
-			"node", a.o.ID, "volumes", len(names), "limit", muster.MaxVolumes)
-		names = names[:muster.MaxVolumes]
+			"node", a.o.ID, "volumes", len(names), "limit", model.MaxVolumes)
+		names = names[:model.MaxVolumes]
 	}
 	r.Volumes = names
 	r.VolumeDirectories = a.readDirectories(names)
@@ -48,7 +48,7 @@ func (a *Agent) diskLimits(ctx context.Context) bool {
 }
 
 // checkAbilities returns an error if the driver lacks an ability that the assignment needs.
-func (a *Agent) checkAbilities(w *muster.Assignment) error {
+func (a *Agent) checkAbilities(w *model.Assignment) error {
 	if _, ok := a.o.Driver.(driver.Volumes); !ok && len(w.Volumes) > 0 {
 		return errors.New("this node does not support volumes: launch the instance on another node")
 	}

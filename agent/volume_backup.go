@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/restic"
 	"github.com/muster-cloud/muster/internal/reflink"
-	"github.com/muster-cloud/muster/internal/restic"
+	"github.com/muster-cloud/muster/model"
 )
 
 // pauseMargin lets the agent end a pause before the supervisor does.
@@ -25,7 +25,7 @@ type volumeCopy struct {
 	name   string
 	parent string    // id of the draft, or else of the last backup; empty: none
 	since  time.Time // when the draft began
-	backup *muster.VolumeBackup
+	backup *model.VolumeBackup
 
 	discarded []string // ids of snapshots that must not count as backups
 	keptDraft string   // id of the draft to keep; empty: none
@@ -138,8 +138,8 @@ func (a *Agent) backUpInPlace(ctx context.Context, t *volumeTask, copies []*volu
 // writers returns the running machines that can write to a volume of a task.
 func (a *Agent) writers(ctx context.Context, t *volumeTask) (names []string, err error) {
 	machines, err := a.o.Driver.List(ctx)
-	writes := func(m muster.VolumeMount) bool {
-		return !m.ReadOnly && slices.ContainsFunc(t.Volumes, func(o muster.JobVolume) bool { return o.Name == m.Name })
+	writes := func(m model.VolumeMount) bool {
+		return !m.ReadOnly && slices.ContainsFunc(t.Volumes, func(o model.JobVolume) bool { return o.Name == m.Name })
 	}
 	for _, m := range machines {
 		if m.State == driver.Running && slices.ContainsFunc(m.Spec.Volumes, writes) {
@@ -220,7 +220,7 @@ func (t *volumeTask) retain(ctx context.Context, c *volumeCopy) error {
 	if c.backup != nil {
 		made, always = c.backup.ID, append(slices.Clone(always), c.backup.ID)
 	}
-	var valid []muster.VolumeBackup
+	var valid []model.VolumeBackup
 	unwanted := slices.DeleteFunc(list.Drafts, func(id string) bool { return id == c.keptDraft })
 	for _, b := range list.Backups {
 		if slices.Contains(c.discarded, b.ID) {
@@ -230,7 +230,7 @@ func (t *volumeTask) retain(ctx context.Context, c *volumeCopy) error {
 		}
 	}
 	kept, expired := restic.Retain(valid, t.Policy.Keep, t.Policy.KeepDays, always)
-	if k := slices.IndexFunc(kept, func(b muster.VolumeBackup) bool { return b.ID == made }); k >= 0 {
+	if k := slices.IndexFunc(kept, func(b model.VolumeBackup) bool { return b.ID == made }); k >= 0 {
 		kept[k].Size = c.backup.Size
 	}
 	t.note(c.name, made, kept)

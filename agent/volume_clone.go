@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/agent/internal/restic"
 	"github.com/muster-cloud/muster/internal/reflink"
 	"github.com/muster-cloud/muster/internal/replace"
-	"github.com/muster-cloud/muster/internal/restic"
 )
 
 const (

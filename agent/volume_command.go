@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -32,9 +32,9 @@ const (
 
 // backupCommand is a command that runs in a replica before or after a backup.
 type backupCommand struct {
-	Setting string           `json:"setting"`
-	Service muster.ServiceID `json:"service"` // empty: no replica runs
-	Words   []string         `json:"words"`   // empty: there is none
+	Setting string          `json:"setting"`
+	Service model.ServiceID `json:"service"` // empty: no replica runs
+	Words   []string        `json:"words"`   // empty: there is none
 	// Replica, the name of the service, and Volume identify its successors. Earlier versions did not store them.
 	Replica string `json:"replica,omitempty"`
 	Volume  string `json:"volume,omitempty"`
@@ -60,9 +60,9 @@ func (a *Agent) runCommand(ctx context.Context, c backupCommand) error {
 }
 
 // assignedServices yields the services that are assigned to this node, with their instances.
-func (a *Agent) assignedServices(yield func(*muster.Assignment, *muster.ServiceAssignment) bool) {
+func (a *Agent) assignedServices(yield func(*model.Assignment, *model.ServiceAssignment) bool) {
 	a.mu.Lock()
-	desired := cmp.Or(a.state.desired, &muster.Assignments{})
+	desired := cmp.Or(a.state.desired, &model.Assignments{})
 	a.mu.Unlock()
 	for _, i := range desired.Instances {
 		for _, s := range i.Services {
@@ -108,14 +108,14 @@ func (a *Agent) oweAfterBackup(ctx context.Context, t *volumeTask) (after func()
 }
 
 // runningReplica returns the service of a command or its successor, if that runs; otherwise "".
-func (a *Agent) runningReplica(c backupCommand) muster.ServiceID {
+func (a *Agent) runningReplica(c backupCommand) model.ServiceID {
 	for i, s := range a.assignedServices {
-		mounts := slices.ContainsFunc(i.Volumes, func(m muster.VolumeMount) bool { return m.Name == c.Volume })
-		if s.ID != c.Service && (s.Name != c.Replica || !mounts) || s.Desired != muster.WantRunning {
+		mounts := slices.ContainsFunc(i.Volumes, func(m model.VolumeMount) bool { return m.Name == c.Volume })
+		if s.ID != c.Service && (s.Name != c.Replica || !mounts) || s.Desired != model.WantRunning {
 			continue
 		}
 		for _, r := range a.services.Reports(i.Machine) {
-			if r.ID == s.ID && r.Status == muster.ServiceRunning {
+			if r.ID == s.ID && r.Status == model.ServiceRunning {
 				return s.ID
 			}
 		}

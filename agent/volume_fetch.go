@@ -10,10 +10,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/agent/internal/restic"
 	"github.com/muster-cloud/muster/internal/replace"
-	"github.com/muster-cloud/muster/internal/restic"
 	"github.com/muster-cloud/muster/internal/volumedir"
+	"github.com/muster-cloud/muster/model"
 )
 
 // fetch lists the backups of the volumes, and for a FetchTask restores one of each as its temporary volume.
@@ -21,7 +21,7 @@ func (t *volumeTask) fetch(ctx context.Context) error {
 	lists := map[string]restic.List{}
 	for _, o := range t.Volumes {
 		list, err := t.session.Snapshots(ctx, o.Name, t.now())
-		if missing := errors.Is(err, restic.ErrNoRepository); missing && t.Kind == muster.FetchTask {
+		if missing := errors.Is(err, restic.ErrNoRepository); missing && t.Kind == model.FetchTask {
 			return fmt.Errorf("%w %s: check the name, and that the place is mounted", err, o.Name)
 		} else if err != nil && !missing {
 			return err
@@ -34,11 +34,11 @@ func (t *volumeTask) fetch(ctx context.Context) error {
 	for _, o := range t.Volumes {
 		backups, k := lists[o.Name].Backups, restic.Newest(lists, o.Name)
 		if o.Backup != "" {
-			k = slices.IndexFunc(backups, func(b muster.VolumeBackup) bool { return b.ID == o.Backup })
+			k = slices.IndexFunc(backups, func(b model.VolumeBackup) bool { return b.ID == o.Backup })
 		}
 		var err error
 		switch {
-		case t.Kind == muster.ListTask:
+		case t.Kind == model.ListTask:
 			t.note(o.Name, "", backups)
 		case k < 0:
 			t.note(o.Name, "", backups)
@@ -55,7 +55,7 @@ func (t *volumeTask) fetch(ctx context.Context) error {
 }
 
 // download restores a backup as the temporary volume, and sets its size.
-func (t *volumeTask) download(ctx context.Context, o muster.JobVolume, b *muster.VolumeBackup) (err error) {
+func (t *volumeTask) download(ctx context.Context, o model.JobVolume, b *model.VolumeBackup) (err error) {
 	// restic creates the volume's directory inside of the target. Both are temporary volumes, so the server has them
 	// deleted if this is interrupted.
 	stage := o.Temporary + "-part"

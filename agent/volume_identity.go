@@ -9,27 +9,27 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/internal/volumedir"
+	"github.com/muster-cloud/muster/model"
 )
 
 // volumeAssignment returns what the server has said about a volume, or nil. An older server says nothing.
-func (a *Agent) volumeAssignment(name string) *muster.VolumeAssignment {
+func (a *Agent) volumeAssignment(name string) *model.VolumeAssignment {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.state.desired == nil {
 		return nil
 	}
 	all := a.state.desired.Volumes
-	if k := slices.IndexFunc(all, func(w *muster.VolumeAssignment) bool { return w.Name == name }); k >= 0 {
+	if k := slices.IndexFunc(all, func(w *model.VolumeAssignment) bool { return w.Name == name }); k >= 0 {
 		return all[k]
 	}
 	return nil
 }
 
 func volumePath(host volumeHost, name string) (string, error) {
-	if err := muster.CheckName("volume", name); err != nil {
+	if err := model.CheckName("volume", name); err != nil {
 		return "", err
 	}
 	dir, err := host.VolumesDir()
@@ -88,7 +88,7 @@ func (a *Agent) prepareVolumes(ctx context.Context, s step) (confirmed bool, err
 	if !ok || s.wanted == nil || len(s.wanted.Volumes) == 0 {
 		return true, nil
 	}
-	var unconfirmed []*muster.VolumeAssignment
+	var unconfirmed []*model.VolumeAssignment
 	for _, m := range s.wanted.Volumes {
 		if m.Name == "" {
 			continue
@@ -126,7 +126,7 @@ func (a *Agent) prepareVolumes(ctx context.Context, s step) (confirmed bool, err
 }
 
 // identifyVolume gives a volume that is about to be used an id. It creates the directory only for a new volume.
-func (a *Agent) identifyVolume(ctx context.Context, host volumeHost, w *muster.VolumeAssignment) error {
+func (a *Agent) identifyVolume(ctx context.Context, host volumeHost, w *model.VolumeAssignment) error {
 	a.volumes.changes.Lock()
 	defer a.volumes.changes.Unlock()
 	path, err := volumePath(host, w.Name)
@@ -137,8 +137,8 @@ func (a *Agent) identifyVolume(ctx context.Context, host volumeHost, w *muster.V
 	if err != nil {
 		return err
 	}
-	if len(names) >= muster.MaxVolumes && !slices.Contains(names[:muster.MaxVolumes], w.Name) {
-		return fmt.Errorf("the node cannot have more than %d volumes: remove some", muster.MaxVolumes)
+	if len(names) >= model.MaxVolumes && !slices.Contains(names[:model.MaxVolumes], w.Name) {
+		return fmt.Errorf("the node cannot have more than %d volumes: remove some", model.MaxVolumes)
 	}
 	if w.New {
 		if err := volumedir.Create(path); err != nil {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // volumeSize is the last measurement of a volume.
@@ -51,7 +51,7 @@ func (a *Agent) measureVolumes(ctx context.Context) error {
 }
 
 // sizeOf returns the last measurement of a directory, or zero.
-func (s *volumeState) sizeOf(d muster.VolumeDirectory) volumeSize {
+func (s *volumeState) sizeOf(d model.VolumeDirectory) volumeSize {
 	if size, ok := s.sizes.Load(d.Name); ok && size.(volumeSize).id == d.ID {
 		return size.(volumeSize)
 	}

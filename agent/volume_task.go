@@ -10,11 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/restic"
 	"github.com/muster-cloud/muster/internal/agentport"
-	"github.com/muster-cloud/muster/internal/restic"
 	"github.com/muster-cloud/muster/internal/volumedir"
+	"github.com/muster-cloud/muster/model"
 )
 
 // volumeHost is a driver that can run volume tasks.
@@ -26,16 +26,16 @@ type volumeHost interface {
 // taskID identifies a task: a job has at most one of each kind.
 type taskID struct {
 	job  string
-	kind muster.VolumeTaskKind
+	kind model.VolumeTaskKind
 }
 
 // features returns the features of this agent on its node.
 func (a *Agent) features() []string {
-	features := muster.Features()
+	features := model.Features()
 	if _, ok := a.o.Driver.(volumeHost); ok {
-		features = append(features, muster.FeatureVolumeIDs)
+		features = append(features, model.FeatureVolumeIDs)
 		if restic.Installed() {
-			features = append(features, muster.FeatureRestic)
+			features = append(features, model.FeatureRestic)
 		}
 	}
 	if a.movedPort() != 0 {
@@ -56,7 +56,7 @@ func (a *Agent) runVolumeTasks(ctx context.Context) error {
 		a.mu.Lock()
 		tasks, fetched := a.state.desired.VolumeTasks, a.state.fetched
 		for id, cancel := range begun {
-			if !slices.ContainsFunc(tasks, func(t *muster.VolumeTask) bool { return id == taskID{t.Job, t.Kind} }) {
+			if !slices.ContainsFunc(tasks, func(t *model.VolumeTask) bool { return id == taskID{t.Job, t.Kind} }) {
 				cancel()
 				delete(begun, id)
 				delete(a.state.results, id)
@@ -79,18 +79,18 @@ func (a *Agent) runVolumeTasks(ctx context.Context) error {
 
 // volumeTask is a task in progress.
 type volumeTask struct {
-	*muster.VolumeTask
+	*model.VolumeTask
 	fetched   time.Time // when the server's clock showed Now
 	agentEnds <-chan struct{}
 	host      volumeHost
 	dir       string // of the volumes
 	session   *restic.Session
-	result    muster.VolumeTaskResult
+	result    model.VolumeTaskResult
 }
 
 // runVolumeTask runs a task and records its result, unless ctx ends. backups lets one backup run at a time.
 func (a *Agent) runVolumeTask(ctx context.Context, t *volumeTask, backups chan struct{}) {
-	if t.Kind == muster.BackupTask {
+	if t.Kind == model.BackupTask {
 		select {
 		case backups <- struct{}{}:
 			defer func() { <-backups }()
@@ -99,10 +99,10 @@ func (a *Agent) runVolumeTask(ctx context.Context, t *volumeTask, backups chan s
 		}
 	}
 	began := time.Now()
-	t.result = muster.VolumeTaskResult{Job: t.Job, Kind: t.Kind}
+	t.result = model.VolumeTaskResult{Job: t.Job, Kind: t.Kind}
 	err := a.doVolumeTask(ctx, t)
 	if err != nil {
-		t.result.Failure = muster.Printable(err.Error(), muster.MaxReasonBytes)
+		t.result.Failure = model.Printable(err.Error(), model.MaxReasonBytes)
 		a.o.Logger.Warn("a volume task failed", "job", t.Job, "task", t.Kind, "err", err)
 	} else {
 		a.o.Logger.Info("a volume task is done", "job", t.Job, "task", t.Kind, "took", time.Since(began))
@@ -123,7 +123,7 @@ func (a *Agent) noteResult(ctx context.Context, t *volumeTask) {
 func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 	var able bool
 	transport, connected := a.o.Registry.(restic.Transport)
-	if t.host, able = a.o.Driver.(volumeHost); !able || !connected && t.Kind != muster.RenameTask {
+	if t.host, able = a.o.Driver.(volumeHost); !able || !connected && t.Kind != model.RenameTask {
 		return errors.New("this node cannot back up or restore volumes")
 	}
 	if err := t.checkNames(); err != nil {
@@ -132,7 +132,7 @@ func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 	if t.dir, err = t.host.VolumesDir(); err != nil {
 		return err
 	}
-	if t.Kind == muster.RenameTask {
+	if t.Kind == model.RenameTask {
 		return a.renameVolumes(ctx, t)
 	}
 	if t.session, err = restic.Open(transport, t.Job, t.Key); err != nil {
@@ -140,12 +140,12 @@ func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 	}
 	defer t.session.Close()
 	switch t.Kind {
-	case muster.BackupTask:
+	case model.BackupTask:
 		if err := a.checkBackupSources(t); err != nil {
 			return err
 		}
 		return a.backUp(ctx, t)
-	case muster.FetchTask, muster.ListTask:
+	case model.FetchTask, model.ListTask:
 		return t.fetch(ctx)
 	}
 	return errors.New("this agent does not support the task: upgrade it")
@@ -155,7 +155,7 @@ func (a *Agent) doVolumeTask(ctx context.Context, t *volumeTask) (err error) {
 func (t *volumeTask) checkNames() error {
 	for _, o := range t.Volumes {
 		for _, name := range []string{o.Name, o.As, o.KeptAs, o.Temporary} {
-			if err := muster.CheckName("volume", cmp.Or(name, o.Name)); err != nil {
+			if err := model.CheckName("volume", cmp.Or(name, o.Name)); err != nil {
 				return err
 			}
 		}
@@ -164,9 +164,9 @@ func (t *volumeTask) checkNames() error {
 }
 
 // note adds the backups of a volume to the result. used names the backup that was created or read.
-func (t *volumeTask) note(name, used string, backups []muster.VolumeBackup) {
+func (t *volumeTask) note(name, used string, backups []model.VolumeBackup) {
 	t.result.Volumes = append(t.result.Volumes,
-		muster.VolumeResult{Name: name, Backup: used, Backups: backups[:min(len(backups), muster.MaxListedBackups)]})
+		model.VolumeResult{Name: name, Backup: used, Backups: backups[:min(len(backups), model.MaxListedBackups)]})
 }
 
 // renameVolumes carries out a RenameTask. It reports each obstacle, and retries until it works.
@@ -174,7 +174,7 @@ func (a *Agent) renameVolumes(ctx context.Context, t *volumeTask) error {
 	away := a.complaint("a volume cannot be renamed yet")
 	for _, o := range t.Volumes {
 		for err := a.renameVolume(ctx, t, o); err != nil; err = a.renameVolume(ctx, t, o) {
-			t.result.Failure = muster.Printable(err.Error(), muster.MaxReasonBytes)
+			t.result.Failure = model.Printable(err.Error(), model.MaxReasonBytes)
 			a.noteResult(ctx, t)
 			if away.log(ctx, err, time.Second); !sleep(ctx, time.Second, nil) {
 				return ctx.Err()
@@ -186,7 +186,7 @@ func (a *Agent) renameVolumes(ctx context.Context, t *volumeTask) error {
 }
 
 // renameVolume skips the steps that an earlier attempt has taken.
-func (a *Agent) renameVolume(ctx context.Context, t *volumeTask, o muster.JobVolume) error {
+func (a *Agent) renameVolume(ctx context.Context, t *volumeTask, o model.JobVolume) error {
 	a.volumes.changes.Lock()
 	defer a.volumes.changes.Unlock()
 	have, err := t.host.Volumes(ctx)
@@ -214,8 +214,8 @@ func (t *volumeTask) moveVolume(ctx context.Context, from, to string) error {
 }
 
 // resultsLocked returns the results of the tasks that have ended.
-func (a *Agent) resultsLocked() []muster.VolumeTaskResult {
-	return slices.SortedFunc(maps.Values(a.state.results), func(x, y muster.VolumeTaskResult) int {
+func (a *Agent) resultsLocked() []model.VolumeTaskResult {
+	return slices.SortedFunc(maps.Values(a.state.results), func(x, y model.VolumeTaskResult) int {
 		return cmp.Or(cmp.Compare(x.Job, y.Job), cmp.Compare(x.Kind, y.Kind))
 	})
 }

@@ -8,26 +8,26 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 // launchWith launches an instance that has more than the usual.
-func (c *cloud) launchWith(change func(*muster.Assignment)) muster.InstanceID {
+func (c *cloud) launchWith(change func(*model.Assignment)) model.InstanceID {
 	id := c.launch()
 	c.with(func() { change(&c.instances[id].Assignment) })
 	return id
 }
 
 // told is what the last beat told of what is used.
-func (c *cloud) told() (u *muster.UsageInput) {
+func (c *cloud) told() (u *model.UsageInput) {
 	c.with(func() { u = c.beat.Usage })
 	return u
 }
 
-func withVolume(a *muster.Assignment) {
-	a.Volumes = []muster.VolumeMount{{Name: "data", Path: "/data"}}
+func withVolume(a *model.Assignment) {
+	a.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
 }
 
 // volumes are those on the host.
@@ -49,7 +49,7 @@ func TestAgent_ReportsAndRemovesVolumes(t *testing.T) {
 		}
 		id := w.cloud.launchWith(withVolume)
 		pass(10 * time.Second)
-		w.want(id, muster.Running)
+		w.want(id, model.Running)
 		if seen := w.cloud.seen(id); len(seen.Volumes) != 1 || seen.Volumes[0].Name != "data" {
 			t.Errorf("reported with %+v", seen.Volumes)
 		}
@@ -80,11 +80,11 @@ func TestAgent_LeavesNothingOutThatItCannotDo(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.wrap = func(d driver.Driver) driver.Driver { return unable{d} }
 		w.start()
-		limited := func(a *muster.Assignment) { a.DiskLimitMB = 64 }
-		for words, change := range map[string]func(*muster.Assignment){"does not support volumes": withVolume, "cannot limit disks": limited} {
+		limited := func(a *model.Assignment) { a.DiskLimitMB = 64 }
+		for words, change := range map[string]func(*model.Assignment){"does not support volumes": withVolume, "cannot limit disks": limited} {
 			id := w.cloud.launchWith(change)
 			pass(10 * time.Second)
-			w.want(id, muster.Failed)
+			w.want(id, model.Failed)
 			if reason := w.cloud.seen(id).Reason; !strings.Contains(reason, words) {
 				t.Errorf("failed because %q, want %q", reason, words)
 			}
@@ -95,9 +95,9 @@ func TestAgent_LeavesNothingOutThatItCannotDo(t *testing.T) {
 func TestAgent_AHostPathThatIsNotAllowedIsAReason(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		w.start()
-		id := w.cloud.launchWith(func(a *muster.Assignment) { a.Volumes = []muster.VolumeMount{{HostPath: "/etc", Path: "/etc"}} })
+		id := w.cloud.launchWith(func(a *model.Assignment) { a.Volumes = []model.VolumeMount{{HostPath: "/etc", Path: "/etc"}} })
 		pass(10 * time.Second)
-		w.want(id, muster.Failed)
+		w.want(id, model.Failed)
 		if reason := w.cloud.seen(id).Reason; !strings.Contains(reason, "/etc") {
 			t.Errorf("failed because %q", reason)
 		}
@@ -144,7 +144,7 @@ func TestAgent_MeasuresDisksNowAndThen(t *testing.T) {
 				}
 				id := w.cloud.launch()
 				pass(10 * time.Second)
-				w.want(id, muster.Running)
+				w.want(id, model.Running)
 				pass(2 * time.Minute)
 				u := w.cloud.told()
 				if u == nil || len(u.Machines) != 1 || u.Machines[0].DiskMB == nil || *u.Machines[0].DiskMB != 301 || u.Machines[0].DiskAt == nil {

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/volumedir"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -26,7 +26,7 @@ type volumeState struct {
 }
 
 // readDirectories describes the directories of volumes. It leaves out unreadable directories.
-func (a *Agent) readDirectories(names []string) (found []muster.VolumeDirectory) {
+func (a *Agent) readDirectories(names []string) (found []model.VolumeDirectory) {
 	host, ok := a.o.Driver.(volumeHost)
 	if !ok || len(names) == 0 {
 		return nil
@@ -45,16 +45,16 @@ func (a *Agent) readDirectories(names []string) (found []muster.VolumeDirectory)
 
 // readInTime describes a directory. A network file system can block forever, which must not keep the node from
 // reporting. So the read is abandoned, and the directory is skipped until that read has ended.
-func (s *volumeState) readInTime(path string) (muster.VolumeDirectory, bool) {
+func (s *volumeState) readInTime(path string) (model.VolumeDirectory, bool) {
 	if earlier, stuck := s.stuck.Load(path); stuck {
 		select {
-		case <-earlier.(chan muster.VolumeDirectory):
+		case <-earlier.(chan model.VolumeDirectory):
 			s.stuck.Delete(path)
 		default:
-			return muster.VolumeDirectory{}, false
+			return model.VolumeDirectory{}, false
 		}
 	}
-	result := make(chan muster.VolumeDirectory, 1)
+	result := make(chan model.VolumeDirectory, 1)
 	go func() {
 		defer close(result)
 		if d, err := volumedir.Read(path); err == nil {
@@ -66,7 +66,7 @@ func (s *volumeState) readInTime(path string) (muster.VolumeDirectory, bool) {
 		return d, ok
 	case <-time.After(volumePatience):
 		s.stuck.Store(path, result)
-		return muster.VolumeDirectory{}, false
+		return model.VolumeDirectory{}, false
 	}
 }
 
@@ -77,7 +77,7 @@ func (a *Agent) watchVolumes(ctx context.Context) error {
 	if !ok {
 		return nil
 	}
-	var last []muster.VolumeDirectory
+	var last []model.VolumeDirectory
 	unmarked := a.complaint("a volume cannot be given an id")
 	for sleep(ctx, volumeLook, nil) {
 		names, _ := host.Volumes(ctx) // a report fails with the same error
@@ -96,11 +96,11 @@ func (a *Agent) watchVolumes(ctx context.Context) error {
 }
 
 // isUnreported reports whether the last accepted report has other directories, as after a short absence of a disk.
-func (a *Agent) isUnreported(found []muster.VolumeDirectory) bool {
+func (a *Agent) isUnreported(found []model.VolumeDirectory) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.state.accepted != nil && !slices.EqualFunc(a.state.accepted.VolumeDirectories, found,
-		func(reported, now muster.VolumeDirectory) bool {
+		func(reported, now model.VolumeDirectory) bool {
 			reported.Size = nil
 			return reported == now
 		})
@@ -108,7 +108,7 @@ func (a *Agent) isUnreported(found []muster.VolumeDirectory) bool {
 
 // markExisting gives an id to a directory of which the server has none either. An empty one gets it at its next use,
 // because an operator may be about to mount a disk there.
-func (a *Agent) markExisting(host volumeHost, d *muster.VolumeDirectory) error {
+func (a *Agent) markExisting(host volumeHost, d *model.VolumeDirectory) error {
 	if d.ID != "" || d.Empty {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // listAdvice matches the server's advice to list objects.
@@ -37,5 +37,5 @@ func (t *endpoint) explainNoServer(err error) error {
 	if len(choices) > 0 {
 		next = "choose one of this machine's servers with " + listed(choices, "or")
 	}
-	return &muster.Error{Code: muster.Unavailable, Err: err, Message: "no server runs at " + t.url + "; " + next}
+	return &model.Error{Code: model.Unavailable, Err: err, Message: "no server runs at " + t.url + "; " + next}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/deploy"
@@ -24,6 +23,7 @@ import (
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/agentport"
 	"github.com/muster-cloud/muster/internal/units"
+	"github.com/muster-cloud/muster/model"
 )
 
 const agentLong = `Run the agent of this machine. The agent registers the machine as a node, runs the
@@ -50,7 +50,7 @@ type agentFlags struct {
 	publishAt                                     string   // default address of node ports; empty: all addresses
 	hostPaths                                     []string // paths on this machine that instances may mount
 	join                                          string
-	dropped                                       muster.CapabilitySet
+	dropped                                       model.CapabilitySet
 	// receives a value when the server to join does not answer
 	waiting     chan<- struct{}
 	credentials *agent.Credentials // nil: the node has not joined
@@ -94,7 +94,7 @@ func (a *app) agentCommand() *cobra.Command {
 			"`TOKEN@HOST[:PORT]` of the server to join; has no effect once this machine has joined with it")
 		addressFlags(f, &flags)
 		f.StringVar(&flags.stateDir, "state-dir", defaultStateDir, "`DIRECTORY` for instances and images")
-		f.StringVar(&flags.role, "role", string(muster.Compute),
+		f.StringVar(&flags.role, "role", string(model.Compute),
 			"`ROLE` of this node: COMPUTE runs instances, SERVICE and STORAGE do not")
 		nodeFlags(f, &flags)
 		archiveFlags(f, &flags.images)
@@ -168,7 +168,7 @@ func (f *agentFlags) keepsPort() bool {
 // portInUse adds the flag for another address if err says that the agent's port is in use.
 func portInUse(err error, address, flag string) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return muster.Errorf(muster.Conflict, "the agent cannot listen on %s: the port is in use; stop what uses it, or choose another with %s", address, flag)
+		return model.Errorf(model.Conflict, "the agent cannot listen on %s: the port is in use; stop what uses it, or choose another with %s", address, flag)
 	}
 	return err
 }
@@ -178,8 +178,8 @@ func (f *agentFlags) examine(ctx context.Context, log *slog.Logger) (err error) 
 	if f.cpus < 0 || f.memory < 0 {
 		return usageError("--cpus and --memory cannot be negative; leave them out for what this machine has")
 	}
-	if _, known := oneWord(f.role, muster.NodeRoles()); f.role != "" && !known {
-		return usageError("--role %s is not a role; use %s", quote(f.role), listed(lowered(muster.NodeRoles()), "or"))
+	if _, known := oneWord(f.role, model.NodeRoles()); f.role != "" && !known {
+		return usageError("--role %s is not a role; use %s", quote(f.role), listed(lowered(model.NodeRoles()), "or"))
 	}
 	if f.hostPaths, err = cleanHostPaths(f.hostPaths); err != nil {
 		return err
@@ -194,9 +194,9 @@ func (f *agentFlags) run(ctx context.Context, api *client.Client, log *slog.Logg
 	defer func() { _ = publisher.Close() }()
 	return asUnit(ctx, log, func(ctx context.Context, ready func(net.Addr)) error {
 		o := agent.Options{
-			Driver: machines, Registry: api, Credentials: f.credentials, Router: f.router(machines, publisher, log), Images: f.puller(api, log), StateDir: f.stateDir, ID: muster.NodeID(f.id),
+			Driver: machines, Registry: api, Credentials: f.credentials, Router: f.router(machines, publisher, log), Images: f.puller(api, log), StateDir: f.stateDir, ID: model.NodeID(f.id),
 			Listen: f.listen, Advertise: f.advertise, AdvertisePort: f.advertisePort, CPUs: f.cpus, MemoryMB: f.memory,
-			Role: muster.NodeRole(strings.ToUpper(f.role)), Labels: f.labels, Version: version(), Ready: ready, Logger: log,
+			Role: model.NodeRole(strings.ToUpper(f.role)), Labels: f.labels, Version: version(), Ready: ready, Logger: log,
 			OtherServer: f.otherServer, Grace: f.grace, Reached: failpoint.FromEnvironment(),
 			Deploy: deploy.Options{Fetch: f.artifacts(log), Ports: nodePorts{publisher, f.publishAt}},
 		}

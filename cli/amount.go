@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/units"
+	"github.com/muster-cloud/muster/model"
 )
 
 // amountValue is a flag for an integer with its own parser. Files use the same parsers, so their errors never contain
@@ -33,9 +33,9 @@ func readCPUs(text string) (int, error) {
 	cores, err := strconv.ParseFloat(text, 64)
 	percent := math.Round(cores * 100)
 	decimal := err == nil && strings.Trim(text, ".0123456789") == ""
-	if !decimal || percent < muster.MinCPULimit || percent > muster.MaxCPULimit {
+	if !decimal || percent < model.MinCPULimit || percent > model.MaxCPULimit {
 		return 0, fmt.Errorf("use a number of cores from %g to %d, such as 1.5",
-			muster.MinCPULimit/100.0, muster.MaxCPUCount)
+			model.MinCPULimit/100.0, model.MaxCPUCount)
 	}
 	return int(percent), nil
 }
@@ -49,9 +49,9 @@ func readMiB(text string) (int, error) {
 // readMemory is like readMiB, for the memory limit of an instance.
 func readMemory(text string) (int, error) {
 	size, err := readMiB(text)
-	if err == nil && (size < muster.MinMemLimitMB || size > muster.MaxMemoryMB) {
+	if err == nil && (size < model.MinMemLimitMB || size > model.MaxMemoryMB) {
 		return 0, fmt.Errorf("use a size from %s to %s, such as 512M or 3G; a number alone means MiB",
-			units.FormatSize(muster.MinMemLimitMB*units.MiB), units.FormatSize(muster.MaxMemoryMB*units.MiB))
+			units.FormatSize(model.MinMemLimitMB*units.MiB), units.FormatSize(model.MaxMemoryMB*units.MiB))
 	}
 	return size, err
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const anApp = "an app's name, PROJECT/NAME or id"
@@ -26,7 +26,7 @@ func (a *app) appCommand() *cobra.Command {
 
 // appVerbCommand returns a command that changes one app.
 func (a *app) appVerbCommand(
-	verb, short string, call func(*client.Client, context.Context, muster.AppID) (*client.App, error),
+	verb, short string, call func(*client.Client, context.Context, model.AppID) (*client.App, error),
 ) *cobra.Command {
 	var w waitFlags
 	c := &cobra.Command{
@@ -36,7 +36,7 @@ func (a *app) appVerbCommand(
 			if err != nil {
 				return err
 			}
-			o, err := call(api, c.Context(), muster.AppID(args[0]))
+			o, err := call(api, c.Context(), model.AppID(args[0]))
 			if err != nil {
 				return err
 			}
@@ -56,22 +56,22 @@ func (a *app) appScaleCommand() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			replicas, err := readInteger(args[1])
 			if err != nil {
-				return usageError("%s is not a number of replicas; use 0 to %d", quote(args[1]), muster.MaxReplicas)
+				return usageError("%s is not a number of replicas; use 0 to %d", quote(args[1]), model.MaxReplicas)
 			}
 			api, err := a.connect()
 			if err != nil {
 				return err
 			}
 			d, err := api.ScaleAppWithWarnings(c.Context(),
-				muster.ScaleAppInput{ID: muster.AppID(args[0]), Replicas: replicas})
+				model.ScaleAppInput{ID: model.AppID(args[0]), Replicas: replicas})
 			if err != nil {
 				return err
 			}
 			a.printVolumeOutcome(d)
 			o := d.App
 			if !w.wanted { // the plan only adds a warning
-				in := muster.DeployAppInput{Project: o.Project, Name: o.Name}
-				if plan, err := api.PlanApp(c.Context(), in); err == nil && o.Desired == muster.WantRunning {
+				in := model.DeployAppInput{Project: o.Project, Name: o.Name}
+				if plan, err := api.PlanApp(c.Context(), in); err == nil && o.Desired == model.WantRunning {
 					a.warnOfWaiting(plan)
 				}
 			}
@@ -95,7 +95,7 @@ func (a *app) appRollbackCommand() *cobra.Command {
 			if len(args) != 1 && len(args) != 2 {
 				return exactly(2, anApp+", and optionally the number of a release")(c, args)
 			}
-			in := muster.RollbackAppInput{ID: muster.AppID(args[0])}
+			in := model.RollbackAppInput{ID: model.AppID(args[0])}
 			if len(args) == 2 {
 				if in.Release, err = readInteger(args[1]); err != nil || in.Release < 1 {
 					return usageError("%s is not the number of a release; see muster app history", quote(args[1]))
@@ -125,7 +125,7 @@ func (a *app) appRestartCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			d, err := api.RestartApp(c.Context(), muster.RestartAppInput{ID: muster.AppID(args[0])})
+			d, err := api.RestartApp(c.Context(), model.RestartAppInput{ID: model.AppID(args[0])})
 			if err != nil {
 				return err
 			}
@@ -136,7 +136,7 @@ func (a *app) appRestartCommand() *cobra.Command {
 	return c
 }
 
-func pathOf(o *client.App) string { return muster.AppPath(o.Project, o.Name) }
+func pathOf(o *client.App) string { return model.AppPath(o.Project, o.Name) }
 
 // appNames suggests apps.
 func (a *app) appNames(ctx context.Context, _ *cobra.Command, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {

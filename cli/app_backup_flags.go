@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // appBackupFlags are the flags of `muster deploy` for the backups of volumes.
@@ -30,7 +30,7 @@ func (b *appBackupFlags) declare(f *pflag.FlagSet) {
 	f.DurationVar(&b.verifyEvery, "verify-every", 0, "interval between test restores; 0s: none; at first 24h")
 }
 
-func (b *appBackupFlags) onto(f *pflag.FlagSet, s *muster.BackupSettings) error {
+func (b *appBackupFlags) onto(f *pflag.FlagSet, s *model.BackupSettings) error {
 	set(f, "backup-every", &s.BackupEvery, b.every)
 	set(f, "backup-keep", &s.BackupKeep, b.keep)
 	set(f, "backup-keep-days", &s.BackupKeepDays, b.keepDays)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const appDeployLong = `Create an app, or update it without an outage. An app is a number of equal replicas,
@@ -64,7 +64,7 @@ func (a *app) deployCommand() *cobra.Command {
 }
 
 // deployApp prints the plan of a deployment, or carries it out.
-func (a *app) deployApp(ctx context.Context, api *client.Client, d *appFlags, in muster.DeployAppInput) error {
+func (a *app) deployApp(ctx context.Context, api *client.Client, d *appFlags, in model.DeployAppInput) error {
 	if err := a.completeApp(ctx, api, d, &in); err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (a *app) deployApp(ctx context.Context, api *client.Client, d *appFlags, in
 	if in.Image != nil {
 		image = *in.Image
 	}
-	plan, err := withImage(ctx, a, api, image, func() (*muster.AppPlan, error) { return api.PlanApp(ctx, in) })
+	plan, err := withImage(ctx, a, api, image, func() (*model.AppPlan, error) { return api.PlanApp(ctx, in) })
 	if d.plan && err == nil {
 		defer a.printWarnings(plan.Warnings)
 		return a.write(plan, func(w io.Writer) { a.printPlan(w, in.Name, plan) })
@@ -95,11 +95,11 @@ func (a *app) deployApp(ctx context.Context, api *client.Client, d *appFlags, in
 }
 
 // completeApp adds to an input what needs the server: the upload, a newer image, and the rest of the restart policy.
-func (a *app) completeApp(ctx context.Context, api *client.Client, d *appFlags, in *muster.DeployAppInput) error {
+func (a *app) completeApp(ctx context.Context, api *client.Client, d *appFlags, in *model.DeployAppInput) error {
 	var current *client.Release
 	if !in.Replace && (d.changesRestart() || d.pull || d.service.upload != "") {
 		var err error
-		if current, err = targetRelease(ctx, api, muster.AppID(muster.AppPath(in.Project, in.Name))); err != nil {
+		if current, err = targetRelease(ctx, api, model.AppID(model.AppPath(in.Project, in.Name))); err != nil {
 			return err
 		}
 	}
@@ -113,14 +113,14 @@ func (a *app) completeApp(ctx context.Context, api *client.Client, d *appFlags, 
 		if in.Image == nil {
 			return usageError("--pull has no image to pull; give --image")
 		}
-		if _, err := a.pull(ctx, api, muster.PullImageInput{Reference: *in.Image}); err != nil {
+		if _, err := a.pull(ctx, api, model.PullImageInput{Reference: *in.Image}); err != nil {
 			return err
 		}
 	}
 	if d.service.upload == "" {
 		return nil
 	}
-	files := muster.DeployServiceInput{Name: in.Name, Command: in.Command}
+	files := model.DeployServiceInput{Name: in.Name, Command: in.Command}
 	if in.Command == nil && current != nil {
 		files.Command = current.Spec.Command
 	}
@@ -130,9 +130,9 @@ func (a *app) completeApp(ctx context.Context, api *client.Client, d *appFlags, 
 }
 
 // targetRelease returns the release from which a deployment starts, or nil for a new app.
-func targetRelease(ctx context.Context, api *client.Client, id muster.AppID) (*client.Release, error) {
+func targetRelease(ctx context.Context, api *client.Client, id model.AppID) (*client.Release, error) {
 	o, err := api.App(ctx, id)
-	if muster.CodeOf(err) == muster.NotFound {
+	if model.CodeOf(err) == model.NotFound {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -142,10 +142,10 @@ func targetRelease(ctx context.Context, api *client.Client, id muster.AppID) (*c
 }
 
 // warnOfWaiting says which replicas cannot start.
-func (a *app) warnOfWaiting(plan *muster.AppPlan) {
-	var waiting []muster.Placement
+func (a *app) warnOfWaiting(plan *model.AppPlan) {
+	var waiting []model.Placement
 	for _, p := range plan.Placements {
-		if p.Action == muster.WaitForRoom {
+		if p.Action == model.WaitForRoom {
 			waiting = append(waiting, p)
 		}
 	}
@@ -158,7 +158,7 @@ func (a *app) warnOfWaiting(plan *muster.AppPlan) {
 	}
 }
 
-func (a *app) printPlan(w io.Writer, name string, plan *muster.AppPlan) {
+func (a *app) printPlan(w io.Writer, name string, plan *model.AppPlan) {
 	summary := "would keep its release"
 	switch {
 	case plan.Creates:
@@ -187,7 +187,7 @@ func (a *app) printPlan(w io.Writer, name string, plan *muster.AppPlan) {
 }
 
 // printChanges prints one line for each setting that is added (+), removed (-) or changed (~).
-func printChanges(w io.Writer, changes []muster.FieldChange) {
+func printChanges(w io.Writer, changes []model.FieldChange) {
 	for _, c := range changes {
 		text := fmt.Sprintf("~ %s: %s -> %s", c.Field, c.From, c.To)
 		if c.From == "" {

@@ -5,28 +5,28 @@ import (
 	"io"
 	"maps"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/yamlfile"
+	"github.com/muster-cloud/muster/cli/internal/yamlfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 // readAppFile reads the file of `muster deploy`, which is the whole specification. upload is the path of its files.
 func readAppFile(
 	stdin io.Reader, name string,
-) (in muster.DeployAppInput, upload string, file *yamlfile.File, err error) {
+) (in model.DeployAppInput, upload string, file *yamlfile.File, err error) {
 	var content struct {
-		Name     string     `json:"name"`
-		Project  string     `json:"project"`
-		Replicas *int       `json:"replicas"`
-		Env      muster.Map `json:"env"`
-		Upload   string     `json:"upload"`
-		muster.AppSettings
-		muster.RolloutSettings
-		muster.BackupSettings
+		Name     string    `json:"name"`
+		Project  string    `json:"project"`
+		Replicas *int      `json:"replicas"`
+		Env      model.Map `json:"env"`
+		Upload   string    `json:"upload"`
+		model.AppSettings
+		model.RolloutSettings
+		model.BackupSettings
 		limitKeys
 	}
 	rules := inputFileRules()
 	maps.Copy(rules, map[string]yamlfile.Field{
-		"project": {Example: muster.DefaultProject}, "replicas": {Example: "3"}, "deadline": {Example: "5m"},
+		"project": {Example: model.DefaultProject}, "replicas": {Example: "3"}, "deadline": {Example: "5m"},
 		"backupEvery": {Example: "1h"}, "verifyEvery": {Example: "24h"}, "backupPause": {Example: "30s"},
 	})
 	if file, err = decodeWithRules(stdin, name, &content, rules); err != nil {
@@ -44,10 +44,10 @@ func readAppFile(
 	}
 	completeExposure(s.Publish, s.Checks)
 	if s.Restart != nil { // the defaults of apps
-		s.Restart.When = cmp.Or(s.Restart.When, muster.RestartAlways)
+		s.Restart.When = cmp.Or(s.Restart.When, model.RestartAlways)
 		s.Restart.Attempts = cmp.Or(s.Restart.Attempts, -1)
 	}
-	return muster.DeployAppInput{
+	return model.DeployAppInput{
 		Name: content.Name, Project: content.Project, Replicas: content.Replicas, Env: content.Env,
 		AppSettings: *s, RolloutSettings: content.RolloutSettings, BackupSettings: content.BackupSettings,
 		Replace: true,

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // appFlags are the flags of `muster deploy`. Most of them are shared with `service deploy`.
@@ -84,7 +84,7 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 // input merges the file and the flags into the input of the API.
 func (d *appFlags) input(
 	a *app, f *pflag.FlagSet, path string, command []string,
-) (in muster.DeployAppInput, err error) {
+) (in model.DeployAppInput, err error) {
 	s := &d.service
 	d.origin = inputOrigin{flags: f, name: path != "", command: len(command) > 0, replacesLists: true}
 	upload := ""
@@ -110,7 +110,7 @@ func (d *appFlags) input(
 	}
 	in.Env, in.RemoveEnv, in.RequestID = overlaid(in.Env, env), d.removeEnv, s.requestID
 	in.Acknowledge = d.acknowledge
-	d.origin.service = muster.DeployServiceInput{Checks: in.Checks, RegisterWhenStable: in.RegisterWhenStable}
+	d.origin.service = model.DeployServiceInput{Checks: in.Checks, RegisterWhenStable: in.RegisterWhenStable}
 	if in.Port != nil {
 		d.origin.service.Port = *in.Port
 	}
@@ -125,7 +125,7 @@ func set[T any](f *pflag.FlagSet, flag string, setting **T, value T) {
 }
 
 // files sets what replicas run. inFile is the file's path to upload.
-func (d *appFlags) files(in *muster.DeployAppInput, inFile string) error {
+func (d *appFlags) files(in *model.DeployAppInput, inFile string) error {
 	f, s := d.flags, &d.service
 	if f.Changed("upload") && s.upload == "" {
 		return usageError("--upload is empty; give a directory, a tar file, an executable, or - for standard input")
@@ -137,7 +137,7 @@ func (d *appFlags) files(in *muster.DeployAppInput, inFile string) error {
 	set(f, "dir", &in.Dir, s.dir)
 	set(f, "stop-signal", &in.StopSignal, s.stopSignal)
 	in.Entrypoint = s.launch.entrypointOr(f, in.Entrypoint)
-	var files muster.DeployServiceInput
+	var files model.DeployServiceInput
 	if in.DeployURL != nil {
 		files.DeployURL = *in.DeployURL
 	}
@@ -146,10 +146,10 @@ func (d *appFlags) files(in *muster.DeployAppInput, inFile string) error {
 }
 
 // instance sets the size and the place of replicas.
-func (d *appFlags) instance(in *muster.DeployAppInput) (err error) {
+func (d *appFlags) instance(in *model.DeployAppInput) (err error) {
 	f, n := d.flags, &d.service.launch
 	if f.Changed("type") {
-		in.Type, in.CPULimit, in.MemLimitMB = new(muster.InstanceType(strings.ToUpper(n.size))), nil, nil
+		in.Type, in.CPULimit, in.MemLimitMB = new(model.InstanceType(strings.ToUpper(n.size))), nil, nil
 	}
 	set(f, "cpus", &in.CPULimit, n.cpu)
 	set(f, "memory", &in.MemLimitMB, n.memory)
@@ -173,7 +173,7 @@ func (d *appFlags) instance(in *muster.DeployAppInput) (err error) {
 }
 
 // exposure sets port, checks and entries.
-func (d *appFlags) exposure(in *muster.DeployAppInput) (err error) {
+func (d *appFlags) exposure(in *model.DeployAppInput) (err error) {
 	f, s := d.flags, &d.service
 	set(f, "port", &in.Port, s.port)
 	set(f, "stable-for", &in.StableFor, s.stableFor)
@@ -216,7 +216,7 @@ func readList[T any](texts []string, inFile []T, read func(string) (T, error)) (
 }
 
 // rollout sets the number of replicas, how they are replaced, and what to reset.
-func (d *appFlags) rollout(in *muster.DeployAppInput) error {
+func (d *appFlags) rollout(in *model.DeployAppInput) error {
 	f := d.flags
 	set(f, "replicas", &in.Replicas, d.replicas)
 	set(f, "surge", &in.Surge, d.surge)
@@ -230,14 +230,14 @@ func (d *appFlags) rollout(in *muster.DeployAppInput) error {
 		return err
 	}
 	fields := map[string]string{}
-	for _, field := range muster.AppSettingNames() {
+	for _, field := range model.AppSettingNames() {
 		flag, _ := flagOfField(field)
 		fields[strings.ToLower(strings.TrimPrefix(flag, "--"))] = field
 	}
 	fields["upload"] = "deployUrl"
 	for _, word := range d.reset {
 		field := fields[strings.ToLower(strings.TrimPrefix(word, "--"))]
-		if slices.Contains(muster.AppSettingNames(), word) {
+		if slices.Contains(model.AppSettingNames(), word) {
 			field = word
 		} else if field == "" {
 			return usageError("--reset %s is not a setting; use %s", quote(word),
@@ -254,15 +254,15 @@ func (d *appFlags) changesRestart() bool {
 }
 
 // restart applies the flags of the restart policy to that of the file, else to that of the current release, if any.
-func (d *appFlags) restart(in *muster.DeployAppInput, current *client.Release) error {
+func (d *appFlags) restart(in *model.DeployAppInput, current *client.Release) error {
 	if !d.changesRestart() {
 		return nil
 	}
-	policy := muster.DeployServiceInput{Restart: in.Restart}
+	policy := model.DeployServiceInput{Restart: in.Restart}
 	if current != nil {
 		policy.Restart = &current.Spec.Restart
 	} else if in.Restart == nil {
-		policy.Restart = &muster.RestartPolicy{When: muster.RestartAlways, Attempts: -1}
+		policy.Restart = &model.RestartPolicy{When: model.RestartAlways, Attempts: -1}
 	}
 	err := d.service.restarts(d.flags, &policy)
 	in.Restart = policy.Restart

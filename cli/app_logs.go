@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const appLogsLong = `Print the output of all replicas of an app. Each line starts with the name of its replica.
@@ -38,17 +38,17 @@ type mergedLogs struct {
 }
 
 // appLogs prints the logs of an app's replicas until their ends, or with Follow until the app is gone or ctx ends.
-func (a *app) appLogs(ctx context.Context, api *client.Client, id muster.AppID, o client.LogOptions, raw bool) error {
+func (a *app) appLogs(ctx context.Context, api *client.Client, id model.AppID, o client.LogOptions, raw bool) error {
 	if o.After != "" {
 		return usageError("--after is a place in one log; give it with the name of a replica")
 	}
 	m := &mergedLogs{app: a, api: api, raw: raw || !isTerminal(a.std.Out)}
 	readers, reading := errgroup.WithContext(ctx)
-	seen := map[muster.ServiceID]bool{}
+	seen := map[model.ServiceID]bool{}
 	for first := true; ; first = false {
 		services, err := api.AppServices(reading, id)
-		if err != nil && muster.CodeOf(err) != muster.Unavailable || err != nil && first {
-			if !first && muster.CodeOf(err) == muster.NotFound || reading.Err() != nil {
+		if err != nil && model.CodeOf(err) != model.Unavailable || err != nil && first {
+			if !first && model.CodeOf(err) == model.NotFound || reading.Err() != nil {
 				err = nil
 			}
 			return ignoreCancel(errors.Join(err, readers.Wait()))
@@ -82,7 +82,7 @@ func ignoreCancel(err error) error {
 // read prints the log of one replica. A replica that was removed meanwhile is no error.
 func (m *mergedLogs) read(ctx context.Context, s *client.Service, o client.LogOptions) error {
 	rest := ""
-	err := m.api.ServiceLogs(ctx, s.ID, o, func(p muster.LogPiece) error {
+	err := m.api.ServiceLogs(ctx, s.ID, o, func(p model.LogPiece) error {
 		text := rest + p.Text
 		end := strings.LastIndexByte(text, '\n') + 1
 		if len(text)-end > longestLine {
@@ -91,7 +91,7 @@ func (m *mergedLogs) read(ctx context.Context, s *client.Service, o client.LogOp
 		rest = text[end:]
 		return m.print(s, text[:end])
 	})
-	if muster.CodeOf(err) == muster.NotFound {
+	if model.CodeOf(err) == model.NotFound {
 		err = nil
 	}
 	return errors.Join(err, m.print(s, rest))
@@ -110,10 +110,10 @@ func (m *mergedLogs) print(s *client.Service, text string) error {
 			_, err = fmt.Fprintf(m.std.Out, "%s | %s\n", s.Name, line)
 		} else {
 			err = m.printRecord(struct {
-				Replica string           `json:"replica"`
-				Service muster.ServiceID `json:"service"`
-				Release int              `json:"release"`
-				Text    string           `json:"text"`
+				Replica string          `json:"replica"`
+				Service model.ServiceID `json:"service"`
+				Release int             `json:"release"`
+				Text    string          `json:"text"`
 			}{s.Name, s.ID, s.Replica.Release, line})
 		}
 		if err != nil {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const appRecoverLong = `Start the replicas of a lost node on other nodes, with the newest backups of their
@@ -23,14 +23,14 @@ that you can copy newer data from them.`
 const recoverPatience = 30 * time.Minute
 
 func (a *app) appRecoverCommand() *cobra.Command {
-	var in muster.RecoverAppInput
+	var in model.RecoverAppInput
 	var node string
 	var detach bool
 	c := &cobra.Command{
 		Use: "recover APP", Short: "Start the app of a lost node elsewhere, from its backups", Long: appRecoverLong,
 		Args: exactly(1, anApp),
 		RunE: func(c *cobra.Command, args []string) error {
-			in.ID, in.NodeID = muster.AppID(args[0]), given(node)
+			in.ID, in.NodeID = model.AppID(args[0]), given(node)
 			return a.recoverApp(c.Context(), in, detach)
 		},
 	}
@@ -42,7 +42,7 @@ func (a *app) appRecoverCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) recoverApp(ctx context.Context, in muster.RecoverAppInput, detach bool) error {
+func (a *app) recoverApp(ctx context.Context, in model.RecoverAppInput, detach bool) error {
 	api, err := a.connect()
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func (a *app) recoverApp(ctx context.Context, in muster.RecoverAppInput, detach 
 		return err
 	}
 	var failure error
-	jobs := make([]*muster.VolumeJob, len(recovery.Jobs))
+	jobs := make([]*model.VolumeJob, len(recovery.Jobs))
 	for k := range jobs {
 		if jobs[k] = &recovery.Jobs[k]; detach {
 			continue

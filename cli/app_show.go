@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func (a *app) appListCommand() *cobra.Command {
@@ -21,7 +21,7 @@ func (a *app) appListCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "list", Short: "List apps", Long: "List apps, oldest first." + listLong, Args: exactly(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			filter := &muster.AppFilter{Project: given(project)}
+			filter := &model.AppFilter{Project: given(project)}
 			if watch {
 				return a.followApps(c.Context(), filter)
 			}
@@ -41,9 +41,9 @@ func (a *app) appListCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) followApps(ctx context.Context, filter *muster.AppFilter) error {
+func (a *app) followApps(ctx context.Context, filter *model.AppFilter) error {
 	return a.follow(ctx, following{
-		table: a.appTable().reserve(map[int]string{1: string(muster.AppRemoving) + isGone}),
+		table: a.appTable().reserve(map[int]string{1: string(model.AppRemoving) + isGone}),
 		watch: func(c *client.Client, o client.WatchOptions, each func(client.Event) error) error {
 			return c.WatchApps(ctx, filter, o, each)
 		},
@@ -91,7 +91,7 @@ type appDetails struct {
 	Backups  *client.AppBackups `json:"backups"`
 }
 
-func readApp(ctx context.Context, api *client.Client, id muster.AppID) (d appDetails, err error) {
+func readApp(ctx context.Context, api *client.Client, id model.AppID) (d appDetails, err error) {
 	if d.App, err = api.App(ctx, id); err != nil {
 		return d, err
 	}
@@ -122,7 +122,7 @@ func (a *app) appShowCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			d, err := readApp(c.Context(), api, muster.AppID(args[0]))
+			d, err := readApp(c.Context(), api, model.AppID(args[0]))
 			if err != nil {
 				return err
 			}
@@ -142,7 +142,7 @@ func (a *app) printApp(w io.Writer, d appDetails) {
 	if r := shownRelease(o, d.Releases); r != nil {
 		shown = append(shown, releaseFields(r)...)
 	}
-	records := make([]*muster.VolumeRecord, len(d.Backups.VolumeRecords))
+	records := make([]*model.VolumeRecord, len(d.Backups.VolumeRecords))
 	for k := range records {
 		records[k] = &d.Backups.VolumeRecords[k]
 	}
@@ -159,12 +159,12 @@ func (a *app) printApp(w io.Writer, d appDetails) {
 		_, _ = fmt.Fprintln(w)
 		printRecords(w, records)
 	}
-	if len(d.Releases) > 0 && d.Releases[0].Status == muster.ReleaseFailed {
+	if len(d.Releases) > 0 && d.Releases[0].Status == model.ReleaseFailed {
 		printFailure(w, d.Releases[0])
 	}
 }
 
-func policyText(p *muster.BackupPolicy) string {
+func policyText(p *model.BackupPolicy) string {
 	if p.Every == 0 {
 		return "not scheduled, so the data is lost with its node; see --backup-every of muster deploy"
 	}
@@ -210,8 +210,8 @@ func releaseFields(r *client.Release) []string {
 		"size", fmt.Sprintf("%d%% of a core, %d MiB", s.CPULimit, s.MemLimitMB), "disk MiB", positive(s.DiskLimitMB),
 		"volumes", strings.Join(volumes, ", "), "temporary", strings.Join(r.TemporaryVolumes, ", "),
 		"capabilities", strings.Join(s.Capabilities, ", "),
-		"labels", pairs(*cmp.Or(s.Labels, &muster.Map{})), "node", *cmp.Or(s.NodeID, new("")),
-		"node selector", pairs(*cmp.Or(s.NodeSelector, &muster.Map{})), "placement", placementText(r),
+		"labels", pairs(*cmp.Or(s.Labels, &model.Map{})), "node", *cmp.Or(s.NodeID, new("")),
+		"node selector", pairs(*cmp.Or(s.NodeSelector, &model.Map{})), "placement", placementText(r),
 		"port", positive(s.Port), "publish", publish, "checks", strings.Join(checks, ", "),
 		"restart", restartText(&client.Service{Restart: s.Restart}),
 		"registers", registrationTexts(s.RegisterWhenStable),
@@ -252,7 +252,7 @@ func (a *app) appHistoryCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			releases, err := api.AppReleases(c.Context(), muster.AppID(args[0]))
+			releases, err := api.AppReleases(c.Context(), model.AppID(args[0]))
 			if err != nil {
 				return err
 			}
@@ -273,7 +273,7 @@ func (a *app) printHistory(w io.Writer, releases []*client.Release) {
 			cut(strings.TrimPrefix(r.ImageDigest, "sha256:"), 12), ago(time.Now(), r.CreatedAt), r.Actor, reason)
 	}
 	t.print(w)
-	failed := func(r *client.Release) bool { return r.Status == muster.ReleaseFailed }
+	failed := func(r *client.Release) bool { return r.Status == model.ReleaseFailed }
 	if i := slices.IndexFunc(releases, failed); i >= 0 {
 		printFailure(w, releases[i])
 	}

@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // appPoll is the interval at which a wait asks for the app, in case its watch cannot connect.
@@ -37,7 +37,7 @@ func (a *app) finishDeployment(ctx context.Context, api *client.Client, d *clien
 		return failure
 	}
 	d.App, d.Release = wait.app, wait.release
-	if failure != nil && d.Release.Status == muster.ReleaseFailed {
+	if failure != nil && d.Release.Status == model.ReleaseFailed {
 		printOutput(a.std.Err, d.Release)
 	}
 	return errors.Join(failure, a.write(d, func(out io.Writer) { a.printApps(out, []*client.App{d.App}) }))
@@ -93,7 +93,7 @@ func (w *appWait) run(ctx context.Context, timeout time.Duration, show func(*cli
 	id, requested := w.app.ID, *w.app
 	events := make(chan *client.App)
 	watching.Go(func() { // if it fails, polling continues
-		_ = w.api.WatchApps(ctx, &muster.AppFilter{ID: &id}, client.WatchOptions{}, func(e client.Event) error {
+		_ = w.api.WatchApps(ctx, &model.AppFilter{ID: &id}, client.WatchOptions{}, func(e client.Event) error {
 			select {
 			case events <- e.App:
 			case <-ctx.Done():
@@ -103,7 +103,7 @@ func (w *appWait) run(ctx context.Context, timeout time.Duration, show func(*cli
 	})
 	for show(w.app); ; {
 		done, err := w.judge(ctx, &requested)
-		if done || err != nil && muster.CodeOf(err) != muster.Unavailable && ctx.Err() == nil {
+		if done || err != nil && model.CodeOf(err) != model.Unavailable && ctx.Err() == nil {
 			return err
 		}
 		var next *client.App
@@ -111,7 +111,7 @@ func (w *appWait) run(ctx context.Context, timeout time.Duration, show func(*cli
 		case next = <-events:
 		case <-time.After(appPoll):
 			next, err = w.api.App(ctx, id)
-			w.gone = muster.CodeOf(err) == muster.NotFound
+			w.gone = model.CodeOf(err) == model.NotFound
 		case <-ctx.Done():
 			return w.late(ctx.Err(), timeout)
 		}
@@ -134,25 +134,25 @@ func (w *appWait) late(err error, timeout time.Duration) error {
 func (w *appWait) judge(ctx context.Context, requested *client.App) (done bool, err error) {
 	o := w.app
 	switch {
-	case w.gone && requested.Desired == muster.WantTerminated:
+	case w.gone && requested.Desired == model.WantTerminated:
 		return true, nil
 	case w.gone:
 		return true, &waitError{o.Name + " was removed meanwhile"}
 	case o.Desired != requested.Desired:
 		return true, &waitError{fmt.Sprintf("%s is %s because of a later request", o.Name, o.Status)}
-	case w.release != nil && (o.TargetRelease != w.release.Number || o.Status == muster.AppRunning):
+	case w.release != nil && (o.TargetRelease != w.release.Number || o.Status == model.AppRunning):
 		return w.judgeRelease(ctx)
-	case o.Status == muster.AppDegraded && o.WaitingReplicas > 0 && !waitsForRoom(o):
+	case o.Status == model.AppDegraded && o.WaitingReplicas > 0 && !waitsForRoom(o):
 		return true, &waitError{o.Name + " is DEGRADED: " + o.StatusReason}
-	case o.Status == muster.AppDegraded && o.WaitingReplicas > 0:
+	case o.Status == model.AppDegraded && o.WaitingReplicas > 0:
 		return true, &waitError{fmt.Sprintf("%s is DEGRADED: %s; add room, or scale it down", o.Name, o.StatusReason)}
-	case o.Status == muster.AppPaused && requested.Paused && !w.pauses:
+	case o.Status == model.AppPaused && requested.Paused && !w.pauses:
 		return true, &waitError{fmt.Sprintf("%s: see muster app resume %s", o.StatusReason, pathOf(o))}
-	case o.Status == muster.AppFailed:
+	case o.Status == model.AppFailed:
 		return true, &waitError{o.Name + " is FAILED: " + o.StatusReason}
 	}
-	paused := o.Status == muster.AppPaused && w.pauses
-	return o.Status == muster.AppRunning || o.Status == muster.AppStopped || paused, nil
+	paused := o.Status == model.AppPaused && w.pauses
+	return o.Status == model.AppRunning || o.Status == model.AppStopped || paused, nil
 }
 
 // judgeRelease decides a wait for a release that runs, or that is no longer the target.
@@ -167,13 +167,13 @@ func (w *appWait) judgeRelease(ctx context.Context) (done bool, err error) {
 	}
 	name := fmt.Sprintf("release %d of %s", w.release.Number, w.app.Name)
 	switch r := w.release; {
-	case r.Status == muster.ReleaseCurrent, r.Status == muster.ReleaseReplaced:
+	case r.Status == model.ReleaseCurrent, r.Status == model.ReleaseReplaced:
 		return true, nil
-	case r.Status == muster.ReleaseRollingOut: // the app has no replicas, or is older than this answer
+	case r.Status == model.ReleaseRollingOut: // the app has no replicas, or is older than this answer
 		return w.app.Replicas == 0, nil
-	case r.Status == muster.ReleaseFailed && w.app.Status == muster.AppDeploying && w.app.LatestRelease == r.Number:
+	case r.Status == model.ReleaseFailed && w.app.Status == model.AppDeploying && w.app.LatestRelease == r.Number:
 		return false, nil // the app is returning to the release before
-	case r.Status != muster.ReleaseFailed:
+	case r.Status != model.ReleaseFailed:
 		return true, &waitError{fmt.Sprintf("%s was superseded: %s; see muster app history %s",
 			name, r.StatusReason, pathOf(w.app))}
 	case w.app.CurrentRelease == 0:

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const auditLong = `List attempts to change something, newest first: who, what, when, from which address,
@@ -49,14 +49,14 @@ func (a *app) auditCommand() *cobra.Command {
 }
 
 // filter returns the flags as a filter of the API.
-func (f auditFlags) filter() (*muster.AuditFilter, error) {
+func (f auditFlags) filter() (*model.AuditFilter, error) {
 	if f.refused && f.done {
 		return nil, usageError("--refused and --done exclude each other; remove one of them, or both to see everything")
 	}
 	if f.most < 0 || f.since < 0 {
 		return nil, usageError("--limit and --since cannot be negative")
 	}
-	out := &muster.AuditFilter{}
+	out := &model.AuditFilter{}
 	for value, field := range map[*string]**string{&f.key: &out.Key, &f.action: &out.Action, &f.target: &out.Target} {
 		if *value != "" {
 			*field = value

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -104,7 +104,7 @@ func (a *app) receiveBackup(ctx context.Context, to io.Writer, images bool) (*ba
 	}
 	m, err := backup.Read(io.TeeReader(from, io.MultiWriter(to, meter)), nil)
 	if errors.Is(err, io.ErrUnexpectedEOF) {
-		err = muster.Errorf(muster.Unavailable, "the server ended the connection: see its log, and try again")
+		err = model.Errorf(model.Unavailable, "the server ended the connection: see its log, and try again")
 	}
 	if err := errors.Join(err, from.Close()); err != nil {
 		return nil, 0, fmt.Errorf("the backup is not complete and was not kept: %w", err)

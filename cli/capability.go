@@ -4,17 +4,17 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // capabilitiesValue is a flag with Linux capabilities, separated by commas. It may be repeated.
-type capabilitiesValue struct{ set *muster.CapabilitySet }
+type capabilitiesValue struct{ set *model.CapabilitySet }
 
 func (v capabilitiesValue) Type() string   { return "names" }
 func (v capabilitiesValue) String() string { return strings.Join(v.set.Names(), ",") }
 
 func (v capabilitiesValue) Set(text string) error {
-	more, err := muster.ParseCapabilities("", strings.Fields(strings.ReplaceAll(text, ",", " ")))
+	more, err := model.ParseCapabilities("", strings.Fields(strings.ReplaceAll(text, ",", " ")))
 	if err != nil {
 		return errors.New("use names from capabilities(7), such as SYS_ADMIN,SYS_PTRACE")
 	}

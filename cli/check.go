@@ -6,16 +6,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/units"
+	"github.com/muster-cloud/muster/model"
 )
 
 // readCheck reads the value of --check, such as `kind=http path=/healthz interval=5s`.
-func readCheck(text string) (muster.Check, error) {
-	var c muster.Check
+func readCheck(text string) (model.Check, error) {
+	var c model.Check
 	err := readKeyValues("--check", text, []keySetter{
 		{"kind", wordKey(&c.Kind,
-			muster.HTTPCheck, muster.TCPCheck, muster.ExecCheck, muster.TTLCheck, muster.HealthCheck)},
+			model.HTTPCheck, model.TCPCheck, model.ExecCheck, model.TTLCheck, model.HealthCheck)},
 		{"name", textKey(&c.Name)},
 		{"command", func(value string) (err error) {
 			if value == bareValue {
@@ -59,8 +59,8 @@ func delayKey(to *time.Duration) func(string) error {
 }
 
 // readRegistration reads the value of --register, such as `cluster=main,protocol=http`.
-func readRegistration(text string) (muster.RegistrationSpec, error) {
-	r := muster.RegistrationSpec{Annotations: muster.Map{}}
+func readRegistration(text string) (model.RegistrationSpec, error) {
+	r := model.RegistrationSpec{Annotations: model.Map{}}
 	port, priority := 0, 0
 	err := readKeyValues("--register", text, []keySetter{
 		{"cluster", textKey(&r.Cluster)},
@@ -72,7 +72,7 @@ func readRegistration(text string) (muster.RegistrationSpec, error) {
 		{"ttl", func(value string) error {
 			r.TTL = new(time.Duration)
 			if strings.EqualFold(value, "never") {
-				*r.TTL = muster.RegistrationTTLForever
+				*r.TTL = model.RegistrationTTLForever
 				return nil
 			}
 			return durationKey(r.TTL)(value)
@@ -127,8 +127,8 @@ func (a *app) serviceCheckCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, err = api.ReportCheck(c.Context(), muster.ReportCheckInput{
-				ServiceID: muster.ServiceID(args[0]), Check: args[1], Status: status, Output: message,
+			_, err = api.ReportCheck(c.Context(), model.ReportCheckInput{
+				ServiceID: model.ServiceID(args[0]), Check: args[1], Status: status, Output: message,
 			})
 			return err
 		},
@@ -138,8 +138,8 @@ func (a *app) serviceCheckCommand() *cobra.Command {
 }
 
 // checkStatus parses a status or the exit code of a Nagios plugin.
-func checkStatus(word string) (muster.CheckStatus, error) {
-	statuses := []muster.CheckStatus{muster.CheckOK, muster.CheckWarning, muster.CheckCritical, muster.CheckUnknown}
+func checkStatus(word string) (model.CheckStatus, error) {
+	statuses := []model.CheckStatus{model.CheckOK, model.CheckWarning, model.CheckCritical, model.CheckUnknown}
 	if len(word) == 1 && word[0] >= '0' && int(word[0]-'0') < len(statuses) {
 		return statuses[word[0]-'0'], nil
 	}

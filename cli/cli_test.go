@@ -11,8 +11,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -44,7 +44,7 @@ func run(env map[string]string, args ...string) (code int, out, said string) {
 	return code, stdout.String(), stderr.String()
 }
 
-func refusal(e muster.Error) any {
+func refusal(e model.Error) any {
 	extensions := map[string]any{"code": e.Code}
 	for key, value := range e.Details {
 		extensions[key] = value
@@ -53,19 +53,19 @@ func refusal(e muster.Error) any {
 }
 
 func TestMain_EndsWithTheCodeOfTheError(t *testing.T) {
-	want := map[muster.Code]int{
-		muster.Invalid: 2, muster.Unauthenticated: 1, muster.Forbidden: 1, muster.NotFound: 3, muster.UnknownNode: 3,
-		muster.AlreadyExists: 4, muster.DuplicateIdentity: 4, muster.Superseded: 4, muster.Conflict: 4,
-		muster.NoCapacity: 5, muster.Limit: 1, muster.Unavailable: 6, muster.Compacted: 1, muster.Internal: 1,
+	want := map[model.Code]int{
+		model.Invalid: 2, model.Unauthenticated: 1, model.Forbidden: 1, model.NotFound: 3, model.UnknownNode: 3,
+		model.AlreadyExists: 4, model.DuplicateIdentity: 4, model.Superseded: 4, model.Conflict: 4,
+		model.NoCapacity: 5, model.Limit: 1, model.Unavailable: 6, model.Compacted: 1, model.Internal: 1,
 	}
-	for _, code := range muster.Codes() {
+	for _, code := range model.Codes() {
 		t.Run(string(code), func(t *testing.T) {
-			got, out, said := against(t, refusal(muster.Error{Code: code, Message: "no; do that"}), "instance", "terminate", "i-1")
+			got, out, said := against(t, refusal(model.Error{Code: code, Message: "no; do that"}), "instance", "terminate", "i-1")
 			if number, ok := want[code]; !ok || got != number {
 				t.Errorf("the exit code is %d, want %d", got, number)
 			}
 			wanted := "muster: no; do that\n"
-			if code == muster.Unauthenticated {
+			if code == model.Unauthenticated {
 				wanted = "muster: no; do that (the key is from MUSTER_KEY)\n"
 			}
 			if out != "" || said != wanted {
@@ -76,8 +76,8 @@ func TestMain_EndsWithTheCodeOfTheError(t *testing.T) {
 }
 
 func TestMain_GivesEachNodesReason(t *testing.T) {
-	answer := refusal(muster.Error{
-		Code: muster.NoCapacity, Message: "no node fits; add one",
+	answer := refusal(model.Error{
+		Code: model.NoCapacity, Message: "no node fits; add one",
 		Details: map[string]any{"nodes": []any{
 			map[string]any{"node": "n1", "reason": "it is cordoned"},
 			map[string]any{"node": "n2", "reason": "0 MiB free,\n128 needed"},
@@ -100,7 +100,7 @@ func TestMain_PrintsNothingThatMovesTheCursor(t *testing.T) {
 	}{
 		{"list", map[string]any{"data": map[string]any{"nodes": map[string]any{"edges": edges}}}, []string{"node", "list"}},
 		{"show", map[string]any{"data": map[string]any{"node": node}}, []string{"node", "show", "n1"}},
-		{"error", refusal(muster.Error{Code: muster.Conflict, Message: evil}), []string{"node", "remove", "n1"}},
+		{"error", refusal(model.Error{Code: model.Conflict, Message: evil}), []string{"node", "remove", "n1"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			_, out, said := against(t, test.answer, test.args...)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const clusterHealthLong = `Show the health of the cluster: why it is DEGRADED, the number of nodes and instances in
@@ -53,7 +53,7 @@ func (a *app) clusterHealth(ctx context.Context) error {
 	if err := a.write(known, func(w io.Writer) { a.printHealth(w, known) }); err != nil {
 		return err
 	}
-	if h.Status != muster.ClusterHealthy {
+	if h.Status != model.ClusterHealthy {
 		return exitStatus(exitDegraded)
 	}
 	return nil
@@ -62,15 +62,15 @@ func (a *app) clusterHealth(ctx context.Context) error {
 // clusterHealth is the output of muster cluster health.
 type clusterHealth struct {
 	*client.ClusterHealth
-	LastBackup *muster.Backup   `json:"lastBackup"`
-	Servers    []*muster.Server `json:"servers,omitempty"`
+	LastBackup *model.Backup   `json:"lastBackup"`
+	Servers    []*model.Server `json:"servers,omitempty"`
 }
 
 // serversText names the servers with their states, or returns "" for a single one.
-func serversText(all []*muster.Server) string {
+func serversText(all []*model.Server) string {
 	var parts []string
 	for _, s := range all {
-		if parts = append(parts, s.Name+" "+string(s.Status)); s.Role == muster.ServerLeader {
+		if parts = append(parts, s.Name+" "+string(s.Status)); s.Role == model.ServerLeader {
 			parts[len(parts)-1] += " (leader)"
 		}
 	}
@@ -81,7 +81,7 @@ func serversText(all []*muster.Server) string {
 }
 
 // backupText returns the age of the last backup.
-func backupText(now time.Time, b *muster.Backup) string {
+func backupText(now time.Time, b *model.Backup) string {
 	if b == nil {
 		return "none: see muster backup create"
 	}
@@ -117,7 +117,7 @@ func (a *app) printHealth(w io.Writer, h *clusterHealth) {
 }
 
 // degradedText returns a reason with the command that explains its first object.
-func degradedText(r muster.DegradedReason) string {
+func degradedText(r model.DegradedReason) string {
 	if len(r.Objects) == 0 {
 		return r.Message
 	}
@@ -139,7 +139,7 @@ func tally(counts []client.StatusCount) string {
 // brakeText describes the brake in one line. While it holds, the reason is printed with the conditions.
 func brakeText(now time.Time, b *client.Brake) string {
 	text := string(b.State)
-	if b.State != muster.Holds {
+	if b.State != model.Holds {
 		return text + ": " + b.Reason
 	}
 	if b.Since != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -134,14 +134,14 @@ func statuses(_ context.Context, c *cobra.Command, _ string) ([]cobra.Completion
 	case c.Name() == "check": // muster service check
 		return []cobra.Completion{"ok", "warning", "critical", "unknown"}, cobra.ShellCompDirectiveNoFileComp
 	case isOf(c, "service"):
-		return texts(muster.ServiceStatuses()), cobra.ShellCompDirectiveNoFileComp
+		return texts(model.ServiceStatuses()), cobra.ShellCompDirectiveNoFileComp
 	}
-	return texts(muster.InstanceStatuses()), cobra.ShellCompDirectiveNoFileComp
+	return texts(model.InstanceStatuses()), cobra.ShellCompDirectiveNoFileComp
 }
 
 func roles(_ context.Context, c *cobra.Command, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	if c.HasParent() && c.Parent().Name() == "key" {
-		return texts([]muster.Role{muster.Viewer, muster.Operator, muster.Admin, muster.NodeAgent, muster.Registrar}), cobra.ShellCompDirectiveNoFileComp
+		return texts([]model.Role{model.Viewer, model.Operator, model.Admin, model.NodeAgent, model.Registrar}), cobra.ShellCompDirectiveNoFileComp
 	}
 	return texts(nodeRoles()), cobra.ShellCompDirectiveNoFileComp
 }
@@ -190,10 +190,10 @@ func (a *app) nodeIDs(ctx context.Context, c *cobra.Command, _ string) ([]cobra.
 	if c.Name() == "forget" { // removed nodes are in no list
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	var filter *muster.NodeFilter
+	var filter *model.NodeFilter
 	if c.Name() == "cordon" || c.Name() == "uncordon" {
 		schedulable := c.Name() == "cordon"
-		filter = &muster.NodeFilter{Schedulable: &schedulable}
+		filter = &model.NodeFilter{Schedulable: &schedulable}
 	}
 	return offer(ctx, a, func(ctx context.Context, api *client.Client) iter.Seq2[*client.Node, error] {
 		return api.AllNodes(ctx, filter)
@@ -204,19 +204,19 @@ func (a *app) nodeIDs(ctx context.Context, c *cobra.Command, _ string) ([]cobra.
 
 // instanceIDs suggests the instances that the command accepts.
 func (a *app) instanceIDs(ctx context.Context, c *cobra.Command, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	filter := &muster.InstanceFilter{}
+	filter := &model.InstanceFilter{}
 	switch c.Name() {
 	case "start":
-		filter.Status = []muster.InstanceStatus{muster.Stopped, muster.Failed}
+		filter.Status = []model.InstanceStatus{model.Stopped, model.Failed}
 	case "stop":
-		filter.Status = []muster.InstanceStatus{muster.Pending, muster.Provisioning, muster.Running}
+		filter.Status = []model.InstanceStatus{model.Pending, model.Provisioning, model.Running}
 	case "adopt":
-		filter.Status = []muster.InstanceStatus{muster.Unknown}
+		filter.Status = []model.InstanceStatus{model.Unknown}
 	case "deploy", "register", "exec":
-		filter.Status = []muster.InstanceStatus{muster.Running}
+		filter.Status = []model.InstanceStatus{model.Running}
 	case "terminate":
-		filter.Status = slices.DeleteFunc(muster.InstanceStatuses(), func(s muster.InstanceStatus) bool {
-			return s == muster.Terminating || s == muster.Terminated
+		filter.Status = slices.DeleteFunc(model.InstanceStatuses(), func(s model.InstanceStatus) bool {
+			return s == model.Terminating || s == model.Terminated
 		})
 	}
 	var names suggestedNames
@@ -230,7 +230,7 @@ func (a *app) instanceIDs(ctx context.Context, c *cobra.Command, _ string) ([]co
 		if node := nodeOf(i); node != "" {
 			what += " on " + node
 		}
-		if i.Status != muster.Terminated && i.Status != muster.Terminating {
+		if i.Status != model.Terminated && i.Status != model.Terminating {
 			names.add(i.Name, string(i.ID))
 		}
 		return cobra.CompletionWithDesc(string(i.ID), oneLine(what))
@@ -240,22 +240,22 @@ func (a *app) instanceIDs(ctx context.Context, c *cobra.Command, _ string) ([]co
 
 // serviceIDs suggests the services that the command accepts.
 func (a *app) serviceIDs(ctx context.Context, c *cobra.Command, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	filter := &muster.ServiceFilter{}
+	filter := &model.ServiceFilter{}
 	switch c.Name() {
 	case "start":
-		filter.Status = []muster.ServiceStatus{muster.ServiceStopped, muster.ServiceFailed}
+		filter.Status = []model.ServiceStatus{model.ServiceStopped, model.ServiceFailed}
 	case "stop":
-		filter.Status = []muster.ServiceStatus{muster.ServicePending, muster.ServiceDeploying, muster.ServiceRunning, muster.ServiceRestarting}
+		filter.Status = []model.ServiceStatus{model.ServicePending, model.ServiceDeploying, model.ServiceRunning, model.ServiceRestarting}
 	case "remove":
-		filter.Status = slices.DeleteFunc(muster.ServiceStatuses(), func(s muster.ServiceStatus) bool {
-			return s == muster.ServiceRemoving || s == muster.ServiceRemoved
+		filter.Status = slices.DeleteFunc(model.ServiceStatuses(), func(s model.ServiceStatus) bool {
+			return s == model.ServiceRemoving || s == model.ServiceRemoved
 		})
 	}
 	var names suggestedNames
 	ids, directive := offer(ctx, a, func(ctx context.Context, api *client.Client) iter.Seq2[*client.Service, error] {
 		return api.AllServices(ctx, filter)
 	}, func(s *client.Service) cobra.Completion {
-		if s.Status != muster.ServiceRemoving {
+		if s.Status != model.ServiceRemoving {
 			names.add(s.Name, string(s.ID))
 		}
 		return cobra.CompletionWithDesc(string(s.ID), oneLine(s.Name+", "+serviceState(s)+" in "+string(s.InstanceID)))
@@ -269,10 +269,10 @@ func (a *app) keyIDs(ctx context.Context, c *cobra.Command, _ string) ([]cobra.C
 	ids, directive := offer(ctx, a, func(ctx context.Context, api *client.Client) iter.Seq2[*client.AccessKey, error] {
 		return api.AllAccessKeys(ctx)
 	}, func(k *client.AccessKey) cobra.Completion {
-		if k.Status != muster.KeyActive && c.Name() != "audit" {
+		if k.Status != model.KeyActive && c.Name() != "audit" {
 			return ""
 		}
-		if k.Status == muster.KeyActive {
+		if k.Status == model.KeyActive {
 			names.add(k.Name, string(k.ID))
 		}
 		return cobra.CompletionWithDesc(string(k.ID), oneLine(k.Name+", "+string(k.Role)))

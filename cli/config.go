@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/yamlfile"
+	"github.com/muster-cloud/muster/cli/internal/yamlfile"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 // config is the file with the servers and access keys of a user. Only its owner can read it.
@@ -124,10 +124,10 @@ func (s *config) require(name string) (*configContext, error) {
 		return c, nil
 	}
 	if len(s.Contexts) == 0 {
-		return nil, muster.Errorf(muster.NotFound,
+		return nil, model.Errorf(model.NotFound,
 			"there is no context %s; create one with muster login URL", quote(name))
 	}
-	return nil, muster.Errorf(muster.NotFound, "there is no context %s; use %s", quote(name), listed(s.names(), "and"))
+	return nil, model.Errorf(model.NotFound, "there is no context %s; use %s", quote(name), listed(s.names(), "and"))
 }
 
 func (s *config) names() []string {

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const deployLong = `Deploy a service into an instance. Its files come from --url, or from this machine with
@@ -85,9 +85,9 @@ func (x *exposeFlags) declare(f *pflag.FlagSet) {
 }
 
 // onto applies the flags to an input, which is empty or comes from a file.
-func (x *exposeFlags) onto(f *pflag.FlagSet, in *muster.DeployServiceInput) error {
+func (x *exposeFlags) onto(f *pflag.FlagSet, in *model.DeployServiceInput) error {
 	if x.instance != "" {
-		in.InstanceID = new(muster.InstanceID(x.instance))
+		in.InstanceID = new(model.InstanceID(x.instance))
 	}
 	if f.Changed("port") {
 		in.Port = x.port
@@ -129,11 +129,11 @@ func (x *exposeFlags) onto(f *pflag.FlagSet, in *muster.DeployServiceInput) erro
 }
 
 // readPublished parses 8080, 8080/udp, any or any/udp, each also after an address as in 0.0.0.0:8080.
-func readPublished(text string) (muster.Published, error) {
+func readPublished(text string) (model.Published, error) {
 	number, protocol, hasProtocol := strings.Cut(text, "/")
-	p := muster.Published{Protocol: muster.TCP}
+	p := model.Published{Protocol: model.TCP}
 	if hasProtocol {
-		word, ok := oneWord(protocol, []muster.PortProtocol{muster.TCP, muster.UDP})
+		word, ok := oneWord(protocol, []model.PortProtocol{model.TCP, model.UDP})
 		if !ok {
 			return p, usageError(
 				"--publish %s: the protocol %s is not supported; use tcp or udp", quote(text), quote(protocol))
@@ -256,7 +256,7 @@ func nameAndCommand(c *cobra.Command, args []string) (name string, command []str
 }
 
 // input merges the file and the flags into the input of the API.
-func (d *deployFlags) input(a *app, f *pflag.FlagSet, name string, command []string) (in muster.DeployServiceInput, err error) {
+func (d *deployFlags) input(a *app, f *pflag.FlagSet, name string, command []string) (in model.DeployServiceInput, err error) {
 	d.origin = inputOrigin{flags: f, name: name != "", command: len(command) > 0}
 	var file deployFile
 	if d.file != "" {
@@ -300,7 +300,7 @@ func (d *deployFlags) input(a *app, f *pflag.FlagSet, name string, command []str
 }
 
 // program sets the files, the user and the directory.
-func (d *deployFlags) program(in *muster.DeployServiceInput) {
+func (d *deployFlags) program(in *model.DeployServiceInput) {
 	in.SkipImageCheck = in.SkipImageCheck || d.skipImageCheck
 	for to, text := range map[*string]string{
 		&in.DeployURL: d.url, &in.SHA256: d.sha256, &in.User: d.user, &in.Dir: d.dir,
@@ -313,7 +313,7 @@ func (d *deployFlags) program(in *muster.DeployServiceInput) {
 }
 
 // chooseUpload sets d.upload to the path to upload, if any. inFile is the path in the file, which is relative to it.
-func (d *deployFlags) chooseUpload(inFile string, in *muster.DeployServiceInput) error {
+func (d *deployFlags) chooseUpload(inFile string, in *model.DeployServiceInput) error {
 	fromFile := d.upload == ""
 	switch {
 	case d.upload != "" && d.url != "":
@@ -339,15 +339,15 @@ func (d *deployFlags) chooseUpload(inFile string, in *muster.DeployServiceInput)
 }
 
 // restarts sets the restart policy.
-func (d *deployFlags) restarts(f *pflag.FlagSet, in *muster.DeployServiceInput) error {
+func (d *deployFlags) restarts(f *pflag.FlagSet, in *model.DeployServiceInput) error {
 	if !slices.ContainsFunc([]string{"restart", "restart-attempts", "restart-window", "restart-on-check"}, f.Changed) {
 		return nil
 	}
 	if in.Restart == nil {
-		in.Restart = &muster.RestartPolicy{}
+		in.Restart = &model.RestartPolicy{}
 	}
 	if f.Changed("restart") {
-		when, ok := oneWord(d.restart, []muster.RestartWhen{muster.RestartAlways, muster.RestartOnFailure, muster.RestartNever})
+		when, ok := oneWord(d.restart, []model.RestartWhen{model.RestartAlways, model.RestartOnFailure, model.RestartNever})
 		if !ok {
 			return usageError("--restart %s is not supported; use always, on-failure or never", quote(d.restart))
 		}

@@ -17,11 +17,11 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/local"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -271,10 +271,10 @@ func (t *quickstart) prepare(ctx context.Context) {
 	}
 	began := time.Now()
 	_, err := imagesIn(t.flags.agent.stateDir).BuildMinimal(ctx, "")
-	switch muster.CodeOf(err) {
+	switch model.CodeOf(err) {
 	case "":
 		t.image = fmt.Sprintf("%s, made in %s", image.Minimal, took(began))
-	case muster.AlreadyExists:
+	case model.AlreadyExists:
 		t.image = image.Minimal
 	default:
 		t.image = "none: " + oneLine(err.Error())

@@ -12,9 +12,9 @@ import (
 
 	dockerconfig "github.com/docker/cli/cli/config"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/imageref"
 	"github.com/muster-cloud/muster/internal/textfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 // findDockerConfig returns the file with the logins of Docker, else that of Podman.
@@ -35,7 +35,7 @@ func findDockerConfig() string {
 
 // dockerLogins returns the logins of a Docker configuration, each with the settings of base. If base has a host, it
 // returns only the login for that.
-func dockerLogins(path string, base muster.RegistryLogin) ([]muster.RegistryLogin, error) {
+func dockerLogins(path string, base model.RegistryLogin) ([]model.RegistryLogin, error) {
 	path = cmp.Or(path, findDockerConfig())
 	text, err := textfile.Read(path, maxLoginFile)
 	if err != nil {
@@ -53,7 +53,7 @@ func dockerLogins(path string, base muster.RegistryLogin) ([]muster.RegistryLogi
 	if err != nil {
 		return nil, usageError("the credential helper of %s failed: %w", path, err)
 	}
-	var logins []muster.RegistryLogin
+	var logins []model.RegistryLogin
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		l, auth := base, all[key]
 		l.Username, l.Password, l.IdentityToken = auth.Username, auth.Password, auth.IdentityToken
@@ -61,7 +61,7 @@ func dockerLogins(path string, base muster.RegistryLogin) ([]muster.RegistryLogi
 			continue
 		}
 		// Docker Desktop adds its tokens as further entries for Docker Hub.
-		known := slices.ContainsFunc(logins, func(other muster.RegistryLogin) bool { return other.Host == l.Host })
+		known := slices.ContainsFunc(logins, func(other model.RegistryLogin) bool { return other.Host == l.Host })
 		if !known && (base.Host == "" || base.Host == l.Host) {
 			logins = append(logins, l)
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 type feedCheck struct{ verify, repair bool }
@@ -29,7 +29,7 @@ func (a *app) verifyFeed(ctx context.Context, repair bool) error {
 		return err
 	}
 	if findings == nil {
-		findings = []muster.FeedFinding{}
+		findings = []model.FeedFinding{}
 	}
 	if err := a.write(findings, func(w io.Writer) { a.printFeed(w, findings, repair) }); err != nil {
 		return err
@@ -40,7 +40,7 @@ func (a *app) verifyFeed(ctx context.Context, repair bool) error {
 	return nil
 }
 
-func (a *app) printFeed(w io.Writer, findings []muster.FeedFinding, repaired bool) {
+func (a *app) printFeed(w io.Writer, findings []model.FeedFinding, repaired bool) {
 	if len(findings) == 0 {
 		_, _ = fmt.Fprintln(w, "the discovery feed has no errors")
 		return

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const drainLong = `Cordon a node, and move the replicas of apps to other nodes: each ends after its
@@ -19,7 +19,7 @@ replacement is healthy and published. Other instances, and replicas that cannot 
 until they end, or are stopped at the deadline.`
 
 func (a *app) nodeDrainCommand() *cobra.Command {
-	var in muster.DrainNodeInput
+	var in model.DrainNodeInput
 	var deadline time.Duration
 	var w waitFlags
 	var plan bool
@@ -48,7 +48,7 @@ func (a *app) nodeDrainCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) drain(ctx context.Context, in muster.DrainNodeInput, w waitFlags) error {
+func (a *app) drain(ctx context.Context, in model.DrainNodeInput, w waitFlags) error {
 	api, err := a.connect()
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (a *app) drain(ctx context.Context, in muster.DrainNodeInput, w waitFlags) 
 	}
 	moves, _ := api.PlanDrain(ctx, string(n.UID)) // it only adds a warning
 	for _, m := range moves {
-		if m.App != "" && m.Action == muster.MoveStay {
+		if m.App != "" && m.Action == model.MoveStay {
 			a.say("%s cannot move: %s", m.Name, oneLine(m.Reason))
 		}
 	}
@@ -125,10 +125,10 @@ func (a *app) nodeRemoveCommand() *cobra.Command {
 // retireNode removes a node after its replicas have moved.
 func (a *app) retireNode(ctx context.Context, api *client.Client, id string) (*client.Node, error) {
 	n, err := api.RetireNode(ctx, id)
-	if muster.CodeOf(err) == muster.Invalid && strings.Contains(err.Error(), "moveReplicas") { // an older server
+	if model.CodeOf(err) == model.Invalid && strings.Contains(err.Error(), "moveReplicas") { // an older server
 		return api.RemoveNode(ctx, id)
 	}
-	if err != nil || n.Status == muster.Removed {
+	if err != nil || n.Status == model.Removed {
 		return n, err
 	}
 	a.say("moving the replicas of %s first; muster node uncordon %[1]s cancels the removal", n.ID)
@@ -139,10 +139,10 @@ func (a *app) retireNode(ctx context.Context, api *client.Client, id string) (*c
 		case <-time.After(jobPoll):
 		}
 		switch now, err := api.Node(ctx, string(n.UID)); {
-		case muster.CodeOf(err) == muster.NotFound:
-			n.Status, n.StatusReason, n.Drain = muster.Removed, "removed after its replicas had moved", nil
+		case model.CodeOf(err) == model.NotFound:
+			n.Status, n.StatusReason, n.Drain = model.Removed, "removed after its replicas had moved", nil
 			return n, nil
-		case err != nil && muster.CodeOf(err) != muster.Unavailable:
+		case err != nil && model.CodeOf(err) != model.Unavailable:
 			return nil, err
 		case err == nil && (now.Drain == nil || !now.Drain.Removes):
 			return nil, &waitError{fmt.Sprintf("the removal of %s was cancelled", n.ID)}
@@ -181,7 +181,7 @@ func (a *app) awaitDrained(ctx context.Context, api *client.Client, n *client.No
 		}
 		n = e.Node
 		switch {
-		case e.Type == muster.EventChange:
+		case e.Type == model.EventChange:
 			_, _ = fmt.Fprintf(a.std.Err, "%s: %s\n", n.ID, oneLine(e.Reason))
 		case n.Drain != nil && n.Drain.Stopping && n.Drain.Done == nil && !reported: // its change was not watched
 			reported = true

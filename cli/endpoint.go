@@ -14,11 +14,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/textfile"
 	"github.com/muster-cloud/muster/keyfile"
 	"github.com/muster-cloud/muster/local"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -193,7 +193,7 @@ func (a *app) findKey(t *endpoint, context *configContext) error {
 func (t *endpoint) useKeyFile(path string) error {
 	text, err := keyfile.ReadText(path)
 	switch {
-	case errors.Is(err, fs.ErrNotExist) && muster.Redacted(path) != path:
+	case errors.Is(err, fs.ErrNotExist) && model.Redacted(path) != path:
 		return usageError("--key-file takes the name of a file, but got a key; pass the key in %s", keyVariable)
 	case errors.Is(err, fs.ErrNotExist):
 		return usageError("there is no key file %s; see --key-file", path)
@@ -224,7 +224,7 @@ func (t *endpoint) useAdminKey(path string) error {
 func (t *endpoint) useKey(text, from string) error {
 	key, err := auth.ParseKey(text)
 	if err != nil {
-		return muster.Errorf(muster.CodeOf(err), "%s: %w", from, err)
+		return model.Errorf(model.CodeOf(err), "%s: %w", from, err)
 	}
 	t.key, t.from = key.Text(), from
 	return nil
@@ -284,12 +284,12 @@ func (a *app) explain(err error) error {
 	switch {
 	case a.endpoint == nil:
 		return err
-	case muster.CodeOf(err) == muster.Unauthenticated && a.keyHasAppeared():
-		return muster.Errorf(muster.Unavailable,
+	case model.CodeOf(err) == model.Unauthenticated && a.keyHasAppeared():
+		return model.Errorf(model.Unavailable,
 			"the server at %s was still starting; run the command again", redacted(a.endpoint.url))
-	case muster.CodeOf(err) == muster.Unauthenticated:
+	case model.CodeOf(err) == model.Unauthenticated:
 		return a.endpoint.explain(err)
-	case muster.CodeOf(err) == muster.Unavailable:
+	case model.CodeOf(err) == model.Unavailable:
 		return a.endpoint.explainNoServer(err)
 	}
 	return err
@@ -304,13 +304,13 @@ func (a *app) keyHasAppeared() bool {
 
 func (t *endpoint) explain(err error) error {
 	if t.key != "" {
-		return muster.Errorf(muster.Unauthenticated, "%w (the key is from %s)", err, t.from)
+		return model.Errorf(model.Unauthenticated, "%w (the key is from %s)", err, t.from)
 	}
 	note := ""
 	if t.note != "" {
 		note = " (" + t.note + ")"
 	}
-	return muster.Errorf(muster.Unauthenticated,
+	return model.Errorf(model.Unauthenticated,
 		"%s requires an access key, and none was found%s; run muster login %s, set MUSTER_KEY or --key-file, or run "+
 			"this on the server's machine as its user or root", t.url, note, t.url)
 }

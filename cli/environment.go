@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/envfile"
+	"github.com/muster-cloud/muster/cli/internal/envfile"
 	"github.com/muster-cloud/muster/internal/textfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 // maxEnvFile is the maximum size of an environment file, in bytes.
@@ -30,8 +30,8 @@ func (e *environment) declare(f *pflag.FlagSet, short string) {
 
 // load returns the variables and prints the notes on the files. --env overrides files, and later files override earlier
 // ones.
-func (e *environment) load(std Std) (muster.Map, error) {
-	env := muster.Map{}
+func (e *environment) load(std Std) (model.Map, error) {
+	env := model.Map{}
 	for _, name := range e.files {
 		text, err := textfile.Read(name, maxEnvFile)
 		if err != nil {
@@ -56,7 +56,7 @@ func (e *environment) load(std Std) (muster.Map, error) {
 }
 
 // addVariable parses KEY=VALUE or KEY.
-func addVariable(env muster.Map, entry string, lookup func(string) (string, bool)) error {
+func addVariable(env model.Map, entry string, lookup func(string) (string, bool)) error {
 	key, value, given := strings.Cut(entry, "=")
 	if key == "" || strings.ContainsAny(key, " \t\"'") {
 		return usageError("it is not KEY=VALUE; write for example MODE=test, without blanks before the =")

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const execLong = `Run a command in an instance, with the instance's limits and permissions. For a service,
@@ -57,7 +57,7 @@ func (a *app) execCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			request := muster.ExecRequest{Command: command, Env: env, User: e.user, Dir: e.dir, Terminal: e.tty}
+			request := model.ExecRequest{Command: command, Env: env, User: e.user, Dir: e.dir, Terminal: e.tty}
 			request.Tools = e.tools
 			if !c.Flags().Changed("tty") {
 				request.Terminal = e.stdin && isTerminal(a.std.In) && isTerminal(a.std.Out)
@@ -97,12 +97,12 @@ func targetAndCommand(c *cobra.Command, args []string) (id string, command []str
 
 // place returns the instance to run the command in. For a service, it fills in the service's user, directory and PATH
 // where the request has none.
-func place(ctx context.Context, api *client.Client, id string, request *muster.ExecRequest) (muster.InstanceID, error) {
+func place(ctx context.Context, api *client.Client, id string, request *model.ExecRequest) (model.InstanceID, error) {
 	id, err := serviceOrInstance(ctx, api, id)
 	if err != nil || !isService(id) {
-		return muster.InstanceID(id), err
+		return model.InstanceID(id), err
 	}
-	s, err := api.Service(ctx, muster.ServiceID(id))
+	s, err := api.Service(ctx, model.ServiceID(id))
 	if err != nil {
 		return "", err
 	}
@@ -115,7 +115,7 @@ func place(ctx context.Context, api *client.Client, id string, request *muster.E
 }
 
 // exec runs a command and returns its exit code as an error.
-func (a *app) exec(ctx context.Context, target string, request muster.ExecRequest, stdin bool) error {
+func (a *app) exec(ctx context.Context, target string, request model.ExecRequest, stdin bool) error {
 	api, err := a.connect()
 	if err != nil {
 		return err
@@ -150,7 +150,7 @@ func (a *app) exec(ctx context.Context, target string, request muster.ExecReques
 }
 
 // execEnded prints why a command did not run, and returns its exit code as an error.
-func (a *app) execEnded(ctx context.Context, command string, exited muster.ExecExited, err error) error {
+func (a *app) execEnded(ctx context.Context, command string, exited model.ExecExited, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		a.say("interrupted; the command was killed")

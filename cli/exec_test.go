@@ -17,15 +17,15 @@ import (
 	"github.com/gorilla/websocket"
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli"
+	"github.com/muster-cloud/muster/model"
 )
 
 // session is the server's side of one command.
 type session struct {
 	t       *testing.T
 	conn    *websocket.Conn
-	request muster.ExecRequest
+	request model.ExecRequest
 }
 
 // execServer is a server whose commands are run by run, and the environment that finds it.
@@ -43,7 +43,7 @@ func execServer(t *testing.T, run func(*session)) func(string) (string, bool) {
 			http.NotFound(w, r)
 			return
 		}
-		upgrader := websocket.Upgrader{Subprotocols: []string{muster.ExecProtocol}}
+		upgrader := websocket.Upgrader{Subprotocols: []string{model.ExecProtocol}}
 		conn, err := upgrader.Upgrade(w, r, nil)
 		if err != nil {
 			t.Error(err)
@@ -71,12 +71,12 @@ func (s *session) send(kind byte, payload string) {
 	}
 }
 
-func (s *session) exit(e muster.ExecExited) {
+func (s *session) exit(e model.ExecExited) {
 	b, err := json.Marshal(e)
 	if err != nil {
 		s.t.Error(err)
 	}
-	s.send(muster.ExecExit, string(b))
+	s.send(model.ExecExit, string(b))
 }
 
 // next is the caller's next message; kind 255: the connection has ended.
@@ -93,9 +93,9 @@ func (s *session) input() string {
 	var b strings.Builder
 	for {
 		switch kind, payload := s.next(); kind {
-		case muster.ExecStdin:
+		case model.ExecStdin:
 			b.WriteString(payload)
-		case muster.ExecResize:
+		case model.ExecResize:
 		default:
 			return b.String()
 		}
@@ -105,24 +105,24 @@ func (s *session) input() string {
 func TestExec_PassesStreamsAndStatusOn(t *testing.T) {
 	for name, c := range map[string]struct {
 		args, stdin string
-		want        muster.ExecRequest
+		want        model.ExecRequest
 		read        string // by the command
-		exited      muster.ExecExited
+		exited      model.ExecExited
 		code        int
 		said        string // by muster
 	}{
-		"it is well":     {args: "-- cat -n", stdin: "a\nb\n", want: muster.ExecRequest{Command: []string{"cat", "-n"}}, read: "a\nb\n"},
-		"its status":     {args: "-- sh -c x", want: muster.ExecRequest{Command: []string{"sh", "-c", "x"}}, exited: muster.ExecExited{Code: 42}, code: 42},
-		"a signal":       {args: "-- x", want: muster.ExecRequest{Command: []string{"x"}}, exited: muster.ExecExited{Code: 137}, code: 137},
-		"not found":      {args: "-- x", want: muster.ExecRequest{Command: []string{"x"}}, exited: muster.ExecExited{Code: 127, Failure: "there is none"}, code: 127, said: "muster: x could not be run: there is none\n"},
-		"not to be run":  {args: "-- x", want: muster.ExecRequest{Command: []string{"x"}}, exited: muster.ExecExited{Failure: "exec format\x1b"}, code: 126, said: "muster: x could not be run: exec format·\n"},
-		"all flags":      {args: "-u nobody:www -w /srv -e A=b=c -e SECRET -- x", want: muster.ExecRequest{Command: []string{"x"}, User: "nobody:www", Dir: "/srv", Env: muster.Map{"A": "b=c", "SECRET": "of mine"}}},
-		"no input":       {args: "--stdin=false -- x", stdin: "for others", want: muster.ExecRequest{Command: []string{"x"}}},
-		"as with others": {args: "-it -- x", stdin: "keys", want: muster.ExecRequest{Command: []string{"x"}, Terminal: true, Rows: 24, Columns: 80}, read: "keys"},
+		"it is well":     {args: "-- cat -n", stdin: "a\nb\n", want: model.ExecRequest{Command: []string{"cat", "-n"}}, read: "a\nb\n"},
+		"its status":     {args: "-- sh -c x", want: model.ExecRequest{Command: []string{"sh", "-c", "x"}}, exited: model.ExecExited{Code: 42}, code: 42},
+		"a signal":       {args: "-- x", want: model.ExecRequest{Command: []string{"x"}}, exited: model.ExecExited{Code: 137}, code: 137},
+		"not found":      {args: "-- x", want: model.ExecRequest{Command: []string{"x"}}, exited: model.ExecExited{Code: 127, Failure: "there is none"}, code: 127, said: "muster: x could not be run: there is none\n"},
+		"not to be run":  {args: "-- x", want: model.ExecRequest{Command: []string{"x"}}, exited: model.ExecExited{Failure: "exec format\x1b"}, code: 126, said: "muster: x could not be run: exec format·\n"},
+		"all flags":      {args: "-u nobody:www -w /srv -e A=b=c -e SECRET -- x", want: model.ExecRequest{Command: []string{"x"}, User: "nobody:www", Dir: "/srv", Env: model.Map{"A": "b=c", "SECRET": "of mine"}}},
+		"no input":       {args: "--stdin=false -- x", stdin: "for others", want: model.ExecRequest{Command: []string{"x"}}},
+		"as with others": {args: "-it -- x", stdin: "keys", want: model.ExecRequest{Command: []string{"x"}, Terminal: true, Rows: 24, Columns: 80}, read: "keys"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.want.Env == nil {
-				c.want.Env = muster.Map{}
+				c.want.Env = model.Map{}
 			}
 			lookup := execServer(t, func(s *session) {
 				if diff := cmp.Diff(c.want, s.request); diff != "" {
@@ -131,8 +131,8 @@ func TestExec_PassesStreamsAndStatusOn(t *testing.T) {
 				if got := s.input(); got != c.read {
 					t.Errorf("the command reads %q, want %q", got, c.read)
 				}
-				s.send(muster.ExecStdout, "out\x00put")
-				s.send(muster.ExecStderr, "an error")
+				s.send(model.ExecStdout, "out\x00put")
+				s.send(model.ExecStderr, "an error")
 				s.exit(c.exited)
 			})
 			var stdout, stderr strings.Builder
@@ -151,17 +151,17 @@ func TestExec_BesideAService(t *testing.T) {
 	const lookup = "/opt/muster/svc-1:/opt/muster/svc-1/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 	for name, c := range map[string]struct {
 		args string
-		want muster.ExecRequest
+		want model.ExecRequest
 	}{
-		"as it is":      {"svc-1 -- probe", muster.ExecRequest{Command: []string{"probe"}, User: "www", Dir: "/opt/muster/svc-1", Env: muster.Map{"PATH": lookup}}},
-		"as it is told": {"svc-1 -u 0 -w / -e PATH=/bin -- probe", muster.ExecRequest{Command: []string{"probe"}, User: "0", Dir: "/", Env: muster.Map{"PATH": "/bin"}}},
+		"as it is":      {"svc-1 -- probe", model.ExecRequest{Command: []string{"probe"}, User: "www", Dir: "/opt/muster/svc-1", Env: model.Map{"PATH": lookup}}},
+		"as it is told": {"svc-1 -u 0 -w / -e PATH=/bin -- probe", model.ExecRequest{Command: []string{"probe"}, User: "0", Dir: "/", Env: model.Map{"PATH": "/bin"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := execServer(t, func(s *session) {
 				if diff := cmp.Diff(c.want, s.request); diff != "" {
 					t.Errorf("it asked (-want +got):\n%s", diff)
 				}
-				s.exit(muster.ExecExited{})
+				s.exit(model.ExecExited{})
 			})
 			code := cli.Main(t.Context(), append([]string{"exec"}, strings.Fields(c.args)...), cli.Std{
 				Program: "muster", In: strings.NewReader(""), Out: io.Discard, Err: io.Discard, LookupEnv: env,
@@ -293,7 +293,7 @@ func TestExec_GivesTheTerminalBackAsItWas(t *testing.T) {
 		code int
 		said string
 	}{
-		"it ends":                {func(s *session, _ func()) { s.exit(muster.ExecExited{Code: 3}) }, 3, ""},
+		"it ends":                {func(s *session, _ func()) { s.exit(model.ExecExited{Code: 3}) }, 3, ""},
 		"the connection is lost": {func(*session, func()) {}, 125, "muster: "},
 		"an interrupt":           {func(s *session, interrupt func()) { interrupt(); s.next() }, 130, "muster: interrupted; the command was killed\n"},
 		"a hang-up": {func(s *session, _ func()) {
@@ -319,14 +319,14 @@ func TestExec_GivesTheTerminalBackAsItWas(t *testing.T) {
 				if _, err := outer.WriteString("\x03"); err != nil { // Ctrl-C
 					t.Error(err)
 				}
-				if kind, payload := s.next(); kind != muster.ExecStdin || payload != "\x03" {
+				if kind, payload := s.next(); kind != model.ExecStdin || payload != "\x03" {
 					t.Errorf("the command gets %d %q, want Ctrl-C", kind, payload)
 				}
 				resize(t, outer, 50, 120)
 				if err := syscall.Kill(os.Getpid(), syscall.SIGWINCH); err != nil {
 					t.Error(err)
 				}
-				if kind, payload := s.next(); kind != muster.ExecResize || payload != `{"rows":50,"columns":120}` {
+				if kind, payload := s.next(); kind != model.ExecResize || payload != `{"rows":50,"columns":120}` {
 					t.Errorf("the command is told %d %q, want the new size", kind, payload)
 				}
 				c.end(s, interrupt)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Exit codes. Scripts rely on them.
@@ -63,8 +63,8 @@ type waitError struct{ text string }
 func (e *waitError) Error() string { return e.text }
 
 // usageError returns an INVALID error, which ends with exitUsage.
-func usageError(format string, args ...any) *muster.Error {
-	return muster.Errorf(muster.Invalid, format, args...)
+func usageError(format string, args ...any) *model.Error {
+	return model.Errorf(model.Invalid, format, args...)
 }
 
 // exitCode returns the exit code for err.
@@ -78,16 +78,16 @@ func exitCode(err error) int {
 	case errors.Is(err, context.DeadlineExceeded):
 		return exitUnavailable
 	}
-	switch muster.CodeOf(err) {
-	case muster.Invalid:
+	switch model.CodeOf(err) {
+	case model.Invalid:
 		return exitUsage
-	case muster.NotFound, muster.UnknownNode:
+	case model.NotFound, model.UnknownNode:
 		return exitNotFound
-	case muster.AlreadyExists, muster.Conflict, muster.DuplicateIdentity, muster.Superseded:
+	case model.AlreadyExists, model.Conflict, model.DuplicateIdentity, model.Superseded:
 		return exitConflict
-	case muster.NoCapacity:
+	case model.NoCapacity:
 		return exitNoCapacity
-	case muster.Unavailable:
+	case model.Unavailable:
 		return exitUnavailable
 	}
 	return exitFailure
@@ -97,8 +97,8 @@ func exitCode(err error) int {
 func describe(err error) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "muster: %s\n", oneLine(redacted(inCommandTerms(err.Error()))))
-	e, ok := errors.AsType[*muster.Error](err)
-	if !ok || e.Code != muster.NoCapacity {
+	e, ok := errors.AsType[*model.Error](err)
+	if !ok || e.Code != model.NoCapacity {
 		return b.String()
 	}
 	for _, line := range nodeReasons(e.Details["nodes"]) {

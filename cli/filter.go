@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // labelPrefix starts the --filter keys for labels, such as label.app=web.
@@ -24,7 +24,7 @@ type criterion[F any] struct {
 // narrowing has the --filter flag of a list command and the flags for single keys.
 type narrowing[F any] struct {
 	criteria []criterion[F]
-	label    func(filter *F, labels muster.Map) // nil: the objects have no labels
+	label    func(filter *F, labels model.Map) // nil: the objects have no labels
 
 	terms  []string
 	short  map[string]*[]string // by key
@@ -76,7 +76,7 @@ func (n *narrowing[F]) choices() map[string][]string {
 
 // filter combines all flags into one filter.
 func (n *narrowing[F]) filter() (*F, error) {
-	s := selection[F]{narrowing: n, filter: new(F), labels: muster.Map{}, given: map[string]string{}}
+	s := selection[F]{narrowing: n, filter: new(F), labels: model.Map{}, given: map[string]string{}}
 	for _, c := range n.criteria {
 		if n.short[c.key] == nil {
 			continue
@@ -111,7 +111,7 @@ func (n *narrowing[F]) filter() (*F, error) {
 type selection[F any] struct {
 	*narrowing[F]
 	filter *F
-	labels muster.Map
+	labels model.Map
 	given  map[string]string // by key, as written by the user
 }
 
@@ -176,40 +176,40 @@ func texts[S ~string](values []S) []string {
 	return out
 }
 
-func nodeNarrowing() *narrowing[muster.NodeFilter] {
-	type filter = muster.NodeFilter
+func nodeNarrowing() *narrowing[model.NodeFilter] {
+	type filter = model.NodeFilter
 	return &narrowing[filter]{
 		criteria: []criterion[filter]{
 			{
 				key: "status", flag: "only nodes with this `STATUS`; may be repeated",
 				words: texts(liveNodeStatuses()), many: true,
-				add: func(f *filter, v string) { f.Status = append(f.Status, muster.NodeStatus(v)) },
+				add: func(f *filter, v string) { f.Status = append(f.Status, model.NodeStatus(v)) },
 			},
-			{key: "role", words: texts(nodeRoles()), add: func(f *filter, v string) { role := muster.NodeRole(v); f.Role = &role }},
+			{key: "role", words: texts(nodeRoles()), add: func(f *filter, v string) { role := model.NodeRole(v); f.Role = &role }},
 			{
 				key: "schedulable", words: []string{"true", "false"},
 				add: func(f *filter, v string) { yes := v == "true"; f.Schedulable = &yes },
 			},
 		},
-		label: func(f *filter, labels muster.Map) { f.Labels = labels },
+		label: func(f *filter, labels model.Map) { f.Labels = labels },
 	}
 }
 
 // liveNodeStatuses returns the statuses of listed nodes.
-func liveNodeStatuses() []muster.NodeStatus {
-	return []muster.NodeStatus{muster.Healthy, muster.Unhealthy}
+func liveNodeStatuses() []model.NodeStatus {
+	return []model.NodeStatus{model.Healthy, model.Unhealthy}
 }
 
-func nodeRoles() []muster.NodeRole { return muster.NodeRoles() }
+func nodeRoles() []model.NodeRole { return model.NodeRoles() }
 
-func instanceNarrowing() *narrowing[muster.InstanceFilter] {
-	type filter = muster.InstanceFilter
+func instanceNarrowing() *narrowing[model.InstanceFilter] {
+	type filter = model.InstanceFilter
 	return &narrowing[filter]{
 		criteria: []criterion[filter]{
 			{
 				key: "status", flag: "only instances with this `STATUS`; may be repeated",
-				words: texts(muster.InstanceStatuses()), many: true,
-				add: func(f *filter, v string) { f.Status = append(f.Status, muster.InstanceStatus(v)) },
+				words: texts(model.InstanceStatuses()), many: true,
+				add: func(f *filter, v string) { f.Status = append(f.Status, model.InstanceStatus(v)) },
 			},
 			{
 				key: "node", flag: "only instances on this `NODE`, by id or uid",
@@ -217,39 +217,39 @@ func instanceNarrowing() *narrowing[muster.InstanceFilter] {
 			},
 			{
 				key: "type", flag: "only instances of this `TYPE`", words: instanceTypes(),
-				add: func(f *filter, v string) { size := muster.InstanceType(v); f.Type = &size },
+				add: func(f *filter, v string) { size := model.InstanceType(v); f.Type = &size },
 			},
 			{key: "name", flag: "only instances with this `NAME`", add: func(f *filter, v string) { f.Name = &v }},
 		},
-		label: func(f *filter, labels muster.Map) { f.Labels = labels },
+		label: func(f *filter, labels model.Map) { f.Labels = labels },
 	}
 }
 
 func instanceTypes() []string {
 	var names []string
-	for _, t := range muster.InstanceTypes() {
+	for _, t := range model.InstanceTypes() {
 		names = append(names, string(t.Type))
 	}
 	return names
 }
 
-func serviceNarrowing() *narrowing[muster.ServiceFilter] {
-	type filter = muster.ServiceFilter
+func serviceNarrowing() *narrowing[model.ServiceFilter] {
+	type filter = model.ServiceFilter
 	return &narrowing[filter]{criteria: []criterion[filter]{
 		{
 			key: "status", flag: "only services with this `STATUS`; may be repeated",
-			words: texts(muster.ServiceStatuses()), many: true,
-			add: func(f *filter, v string) { f.Status = append(f.Status, muster.ServiceStatus(v)) },
+			words: texts(model.ServiceStatuses()), many: true,
+			add: func(f *filter, v string) { f.Status = append(f.Status, model.ServiceStatus(v)) },
 		},
 		{
 			key: "health", flag: "only services with this `HEALTH`; may be repeated",
 			words: texts(serviceHealths()), many: true,
-			add: func(f *filter, v string) { f.Health = append(f.Health, muster.ServiceHealth(v)) },
+			add: func(f *filter, v string) { f.Health = append(f.Health, model.ServiceHealth(v)) },
 		},
 		{key: "name", flag: "only services with this `NAME`", add: func(f *filter, v string) { f.Name = &v }},
 		{
 			key: "instance", flag: "only services in this `INSTANCE`",
-			add: func(f *filter, v string) { f.InstanceID = new(muster.InstanceID(v)) },
+			add: func(f *filter, v string) { f.InstanceID = new(model.InstanceID(v)) },
 		},
 		{
 			key: "node", flag: "only services on this `NODE`, by id or uid",
@@ -258,6 +258,6 @@ func serviceNarrowing() *narrowing[muster.ServiceFilter] {
 	}}
 }
 
-func serviceHealths() []muster.ServiceHealth {
-	return []muster.ServiceHealth{muster.HealthOK, muster.HealthWarning, muster.HealthBad, muster.HealthUnknown}
+func serviceHealths() []model.ServiceHealth {
+	return []model.ServiceHealth{model.HealthOK, model.HealthWarning, model.HealthBad, model.HealthUnknown}
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // listLong ends the help of every list command.
@@ -42,7 +42,7 @@ func (a *app) follow(ctx context.Context, f following) error {
 			return a.printEvent(e)
 		}
 		switch e.Type {
-		case muster.EventSynced:
+		case model.EventSynced:
 			complete = true
 		case client.EventRestart:
 			complete = false

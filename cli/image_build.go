@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/distro"
+	"github.com/muster-cloud/muster/model"
 )
 
 const imageBuildLong = `Build the Dockerfile of a directory with docker, podman or buildah, whichever this machine
@@ -66,7 +66,7 @@ func (b *imageBuild) prepare(dir string) (err error) {
 	if info, err := os.Stat(b.dir); err != nil || !info.IsDir() {
 		return usageError("%s is not a directory; name the one with the Dockerfile", quote(dir))
 	}
-	if b.name = cmp.Or(b.name, filepath.Base(b.dir)); muster.CheckName("name", b.name) != nil {
+	if b.name = cmp.Or(b.name, filepath.Base(b.dir)); model.CheckName("name", b.name) != nil {
 		return usageError("%s cannot be the name of an image; choose one with --as, of letters, digits, dots, hyphens "+
 			"and underscores", quote(b.name))
 	}
@@ -88,7 +88,7 @@ func (b *imageBuild) prepare(dir string) (err error) {
 		b.builder = found[0]
 		return nil
 	}
-	return muster.Errorf(muster.Unavailable, "there is no %s in PATH: install a builder (%s)",
+	return model.Errorf(model.Unavailable, "there is no %s in PATH: install a builder (%s)",
 		listed(builders, "or"), distro.Install("buildah"))
 }
 
@@ -130,7 +130,7 @@ func (a *app) buildImage(ctx context.Context, b imageBuild) error {
 		if err := cmd.Run(); ctx.Err() != nil {
 			return exitStatus(exitInterrupted)
 		} else if err != nil {
-			return muster.Errorf(muster.Invalid, "%s %s failed (%v), so nothing was imported: see its output above",
+			return model.Errorf(model.Invalid, "%s %s failed (%v), so nothing was imported: see its output above",
 				b.builder, args[0], err)
 		}
 	}

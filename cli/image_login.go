@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/textfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 const imageLoginLong = `Store the login for a registry on the server, which checks it first and never shows the
@@ -31,7 +31,7 @@ const imageLoginExamples = `  muster image login registry.example --username dep
 const maxLoginFile = 1 << 20
 
 type imageLoginFlags struct {
-	login            muster.RegistryLogin
+	login            model.RegistryLogin
 	ca, dockerConfig string
 	fromDocker       bool
 }
@@ -63,7 +63,7 @@ func (a *app) imageLoginCommand() *cobra.Command {
 }
 
 // read returns the logins that the command line asks for.
-func (l *imageLoginFlags) read(ctx context.Context, a *app, args []string) ([]muster.RegistryLogin, error) {
+func (l *imageLoginFlags) read(ctx context.Context, a *app, args []string) ([]model.RegistryLogin, error) {
 	docker := l.fromDocker || l.dockerConfig != ""
 	switch {
 	case len(args) > 1:
@@ -73,7 +73,7 @@ func (l *imageLoginFlags) read(ctx context.Context, a *app, args []string) ([]mu
 	case docker && l.login.Username != "":
 		return nil, usageError("--username and a Docker configuration both name the user; remove one")
 	case len(args) == 1:
-		bare := muster.RegistryLogin{Host: args[0]}
+		bare := model.RegistryLogin{Host: args[0]}
 		if err := bare.Validate(); err != nil {
 			return nil, err
 		}
@@ -90,7 +90,7 @@ func (l *imageLoginFlags) read(ctx context.Context, a *app, args []string) ([]mu
 		return dockerLogins(l.dockerConfig, l.login)
 	}
 	err := l.ask(ctx, a)
-	return []muster.RegistryLogin{l.login}, err
+	return []model.RegistryLogin{l.login}, err
 }
 
 // ask reads the password, and on a terminal the user too.
@@ -139,7 +139,7 @@ func (a *app) prompt(ctx context.Context, question string, echo bool) (string, e
 }
 
 // loginAll stores logins. If a registry refuses its login, the others are still stored.
-func (a *app) loginAll(ctx context.Context, logins []muster.RegistryLogin) error {
+func (a *app) loginAll(ctx context.Context, logins []model.RegistryLogin) error {
 	api, err := a.connect()
 	if err != nil {
 		return err

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const imagePullLong = `Pull an image from its registry to the server, for the architectures of the nodes. Nodes
@@ -32,7 +32,7 @@ func (a *app) imagePullCommand() *cobra.Command {
 		Example: imagePullExamples,
 		Args:    exactly(1, "the reference of an image, such as nginx:1.27"),
 		RunE: func(c *cobra.Command, args []string) error {
-			in := muster.PullImageInput{Reference: args[0], Name: name}
+			in := model.PullImageInput{Reference: args[0], Name: name}
 			if err := in.Validate(); err != nil {
 				return err
 			}
@@ -58,13 +58,13 @@ const (
 )
 
 // pull has the server pull an image, and shows the progress.
-func (a *app) pull(ctx context.Context, api *client.Client, in muster.PullImageInput) (*client.Image, error) {
+func (a *app) pull(ctx context.Context, api *client.Client, in model.PullImageInput) (*client.Image, error) {
 	shown := startProgress(ctx, a.std.Err, "pulling "+in.Reference)
 	defer shown.stop()
 	in.Wait = new(pullLook)
 	for answered := time.Now(); ; {
 		p, err := api.PullImage(ctx, in)
-		away := muster.CodeOf(err) == muster.Unavailable && detail(err, "registry") == ""
+		away := model.CodeOf(err) == model.Unavailable && detail(err, "registry") == ""
 		switch {
 		case ctx.Err() != nil:
 			a.say("interrupted; the server continues to pull %s", in.Reference)
@@ -104,7 +104,7 @@ func pullText(reference string, p *client.ImagePull, live bool) string {
 
 // detail returns a text among the details of an error, or "".
 func detail(err error, key string) string {
-	if known, ok := errors.AsType[*muster.Error](err); ok {
+	if known, ok := errors.AsType[*model.Error](err); ok {
 		text, _ := known.Details[key].(string)
 		return text
 	}
@@ -121,7 +121,7 @@ func withImage[T any](
 	if id == "" {
 		return result, err
 	}
-	if _, err := a.pull(ctx, api, muster.PullImageInput{Reference: image, ID: id}); err != nil {
+	if _, err := a.pull(ctx, api, model.PullImageInput{Reference: image, ID: id}); err != nil {
 		a.say("nothing was launched")
 		return result, err
 	}

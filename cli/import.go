@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const imageImportLong = `Import an image to the server. The source is a tar file (plain, or compressed with gzip
@@ -43,11 +43,11 @@ func (a *app) imageImportCommand() *cobra.Command {
 		Use: "import NAME TARBALL|DIRECTORY|URL", Short: "Import an image to the server",
 		Long: imageImportLong, Example: imageImportExamples, Args: exactly(2, "a name and the source of the image"),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := muster.CheckName("name", args[0]); err != nil {
+			if err := model.CheckName("name", args[0]); err != nil {
 				return err
 			}
 			if digest = strings.TrimPrefix(strings.ToLower(digest), "sha256:"); digest != "" {
-				if err := muster.CheckDigest("--sha256", "sha256:"+digest); err != nil {
+				if err := model.CheckDigest("--sha256", "sha256:"+digest); err != nil {
 					return err
 				}
 			}
@@ -147,11 +147,11 @@ func download(ctx context.Context, from string) (io.ReadCloser, error) {
 	request.Header.Set("Accept-Encoding", "identity") // prevents decompression by the transport
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
-		return nil, muster.Errorf(muster.Unavailable, "the image cannot be downloaded:  %w", err)
+		return nil, model.Errorf(model.Unavailable, "the image cannot be downloaded:  %w", err)
 	}
 	if response.StatusCode != http.StatusOK {
 		_ = response.Body.Close()
-		return nil, muster.Errorf(muster.Unavailable,
+		return nil, model.Errorf(model.Unavailable,
 			"the image cannot be downloaded:  %s answered %s", sourceOf(from), response.Status)
 	}
 	return response.Body, nil
@@ -199,7 +199,7 @@ func (v *verified) Read(p []byte) (int, error) {
 	v.sum.Write(p[:n])
 	if err == io.EOF { //nolint:errorlint // io.Reader's own contract
 		if got := hex.EncodeToString(v.sum.Sum(nil)); got != v.want {
-			return 0, muster.Errorf(muster.Invalid,
+			return 0, model.Errorf(model.Invalid,
 				"the tar file has the SHA-256 digest %s instead of %s, so it was not imported; download it again, or "+
 					"correct --sha256",
 				got, v.want)

@@ -13,9 +13,9 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // layerFile matches the paths at which OCI layouts and docker save have layers.
@@ -29,7 +29,7 @@ const minLayerFile = 64 << 10
 func storedFiles(ctx context.Context, api *client.Client, from string) map[string]bool {
 	layers := map[string]string{} // digests by path
 	add := func(name string, size int64, content io.Reader) {
-		if size < minLayerFile || !layerFile.MatchString(name) || len(layers) == muster.MaxReported {
+		if size < minLayerFile || !layerFile.MatchString(name) || len(layers) == model.MaxReported {
 			return
 		}
 		if made, err := archive.CheckLayer(ctx, content, archive.Limits{Size: size}); err == nil {

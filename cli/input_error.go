@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/yamlfile"
+	"github.com/muster-cloud/muster/cli/internal/yamlfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 // inputOrigin records where the parts of an input come from, so that an error can name the flag or the line to change.
@@ -20,14 +20,14 @@ type inputOrigin struct {
 	name, command bool           // given on the command line
 	replacesLists bool           // a repeated flag replaces the list in the file
 	// service is the merged input, in which a failing check or entry is looked up. It is empty for an instance.
-	service muster.DeployServiceInput
+	service model.DeployServiceInput
 }
 
 // explain replaces the field in a validation error by its flag, or by its key and line in the file. If a file was read,
 // the result repeats no value, because the file may hold secrets.
 func (o *inputOrigin) explain(err error) error {
-	e, ok := errors.AsType[*muster.Error](err)
-	if !ok || e.Code != muster.Invalid || e.Field == "" {
+	e, ok := errors.AsType[*model.Error](err)
+	if !ok || e.Code != model.Invalid || e.Field == "" {
 		return err
 	}
 	message, isPrefix := strings.CutPrefix(e.Message, e.Field+": ")
@@ -81,7 +81,7 @@ func flagOfField(field string) (flag, below string) {
 }
 
 // keyOf returns the key of a file for the field of an error, with the position of the failing item in a list.
-func (o *inputOrigin) keyOf(e *muster.Error) string {
+func (o *inputOrigin) keyOf(e *model.Error) string {
 	same := func(err error) bool { return err != nil && err.Error() == e.Message }
 	root, below, _ := strings.Cut(e.Field, ".")
 	at := -1
@@ -92,14 +92,14 @@ func (o *inputOrigin) keyOf(e *muster.Error) string {
 		}
 	case "checks":
 		names := map[string]bool{}
-		at = slices.IndexFunc(o.service.Checks, func(c muster.Check) bool {
+		at = slices.IndexFunc(o.service.Checks, func(c model.Check) bool {
 			repeated := names[c.Name]
 			names[c.Name] = true
 			return same(c.Validate(root, o.service.Port)) || repeated && below == "name"
 		})
 	case "registerWhenStable":
 		at = slices.IndexFunc(o.service.RegisterWhenStable,
-			func(r muster.RegistrationSpec) bool { return same(r.Validate(root)) })
+			func(r model.RegistrationSpec) bool { return same(r.Validate(root)) })
 	}
 	if at < 0 {
 		return e.Field

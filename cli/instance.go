@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func (a *app) instanceCommand() *cobra.Command {
@@ -47,7 +47,7 @@ type verb struct {
 	use, short string
 	also       []string // aliases
 	goal       goal
-	call       func(*client.Client, context.Context, muster.InstanceID) (*client.Instance, error)
+	call       func(*client.Client, context.Context, model.InstanceID) (*client.Instance, error)
 }
 
 func (a *app) verbCommand(v verb) *cobra.Command {
@@ -59,7 +59,7 @@ func (a *app) verbCommand(v verb) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			instance, err := v.call(api, c.Context(), muster.InstanceID(args[0]))
+			instance, err := v.call(api, c.Context(), model.InstanceID(args[0]))
 			if err != nil {
 				return err
 			}
@@ -84,8 +84,8 @@ func (a *app) instanceListCommand() *cobra.Command {
 				return err
 			}
 			if len(filter.Status) == 0 {
-				filter.Status = slices.DeleteFunc(muster.InstanceStatuses(),
-					func(s muster.InstanceStatus) bool { return s == muster.Terminated })
+				filter.Status = slices.DeleteFunc(model.InstanceStatuses(),
+					func(s model.InstanceStatus) bool { return s == model.Terminated })
 			}
 			if watch {
 				return a.followInstances(c.Context(), filter)
@@ -106,7 +106,7 @@ func given(s string) *string {
 	return &s
 }
 
-func (a *app) listInstances(ctx context.Context, filter *muster.InstanceFilter) error {
+func (a *app) listInstances(ctx context.Context, filter *model.InstanceFilter) error {
 	c, err := a.connect()
 	if err != nil {
 		return err
@@ -118,9 +118,9 @@ func (a *app) listInstances(ctx context.Context, filter *muster.InstanceFilter) 
 	return a.write(instances, func(w io.Writer) { a.printInstances(w, instances) })
 }
 
-func (a *app) followInstances(ctx context.Context, filter *muster.InstanceFilter) error {
+func (a *app) followInstances(ctx context.Context, filter *model.InstanceFilter) error {
 	return a.follow(ctx, following{
-		table: a.instanceTable().reserve(map[int]string{2: string(muster.Terminated) + isGone}),
+		table: a.instanceTable().reserve(map[int]string{2: string(model.Terminated) + isGone}),
 		watch: func(c *client.Client, o client.WatchOptions, each func(client.Event) error) error {
 			return c.WatchInstances(ctx, filter, o, each)
 		},
@@ -156,7 +156,7 @@ func addInstance(t *table, i *client.Instance, note string) {
 
 // listedReason returns the status reason, or the cause that delays stopping.
 func listedReason(i *client.Instance) string {
-	if i.UnhealthyBecause != nil && (i.Status == muster.Stopping || i.Status == muster.Terminating) {
+	if i.UnhealthyBecause != nil && (i.Status == model.Stopping || i.Status == model.Terminating) {
 		return i.UnhealthyBecause.Reason
 	}
 	return i.StatusReason
@@ -177,7 +177,7 @@ func (a *app) instanceShowCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			instance, err := api.Instance(c.Context(), muster.InstanceID(args[0]))
+			instance, err := api.Instance(c.Context(), model.InstanceID(args[0]))
 			if err != nil {
 				return err
 			}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // instanceFlags describe a new instance. `instance launch` and `service deploy` share them.
@@ -55,9 +55,9 @@ func (n *instanceFlags) entrypointOr(f *pflag.FlagSet, inFile []string) []string
 }
 
 // onto applies the flags to an input, which is empty or comes from a file.
-func (n *instanceFlags) onto(f *pflag.FlagSet, in *muster.LaunchInstanceInput) error {
+func (n *instanceFlags) onto(f *pflag.FlagSet, in *model.LaunchInstanceInput) error {
 	if n.size != "" { // replaces the whole size in the file
-		in.Type, in.CPULimit, in.MemLimitMB = muster.InstanceType(strings.ToUpper(n.size)), 0, 0
+		in.Type, in.CPULimit, in.MemLimitMB = model.InstanceType(strings.ToUpper(n.size)), 0, 0
 	}
 	in.CPULimit, in.MemLimitMB = cmp.Or(n.cpu, in.CPULimit), cmp.Or(n.memory, in.MemLimitMB)
 	if f.Changed("disk") {
@@ -78,7 +78,7 @@ func (n *instanceFlags) onto(f *pflag.FlagSet, in *muster.LaunchInstanceInput) e
 }
 
 // ontoService is like onto, for the instance of a service.
-func (n *instanceFlags) ontoService(f *pflag.FlagSet, in *muster.DeployServiceInput) error {
+func (n *instanceFlags) ontoService(f *pflag.FlagSet, in *model.DeployServiceInput) error {
 	launch := in.Launch()
 	if err := n.onto(f, &launch); err != nil {
 		return err
@@ -118,7 +118,7 @@ func (n *instanceFlags) refuseForExisting() error {
 }
 
 // requireSize refuses an instance with neither a type nor both limits.
-func requireSize(in *muster.LaunchInstanceInput) error {
+func requireSize(in *model.LaunchInstanceInput) error {
 	switch {
 	case in.Type != "", in.CPULimit != 0 && in.MemLimitMB != 0:
 		return nil
@@ -132,7 +132,7 @@ func requireSize(in *muster.LaunchInstanceInput) error {
 
 // overlaid adds the entries of over to base, and returns the result. If base is nil, it returns over as it is: the
 // first release hashed a nil map and an empty map differently for a requestId.
-func overlaid(base, over muster.Map) muster.Map {
+func overlaid(base, over model.Map) model.Map {
 	if base == nil {
 		return over
 	}

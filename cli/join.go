@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -56,10 +56,10 @@ func clientOf(c *agent.Credentials, server string) (*client.Client, error) {
 // explain adds how to join again when the server rejects the node's key.
 func (f *agentFlags) explain(err error) error {
 	const remedy = "muster agent --join TOKEN@HOST"
-	if f.credentials == nil || muster.CodeOf(err) != muster.Unauthenticated || strings.Contains(err.Error(), remedy) {
+	if f.credentials == nil || model.CodeOf(err) != model.Unauthenticated || strings.Contains(err.Error(), remedy) {
 		return err
 	}
-	return muster.Errorf(muster.Unauthenticated,
+	return model.Errorf(model.Unauthenticated,
 		"%w; to join that cluster with this machine and its instances, run muster token create with an ADMIN key, "+
 			"then run here "+remedy, err)
 }
@@ -78,7 +78,7 @@ func (f *agentFlags) enrol(ctx context.Context, log *slog.Logger) (err error) {
 		return err
 	}
 	f.credentials, err = agent.Join(ctx, agent.JoinOptions{
-		StateDir: f.stateDir, Join: join, ID: muster.NodeID(f.id), UserAgent: agentName(), Logger: log, Waiting: f.waiting,
+		StateDir: f.stateDir, Join: join, ID: model.NodeID(f.id), UserAgent: agentName(), Logger: log, Waiting: f.waiting,
 	})
 	return err
 }

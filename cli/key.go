@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -36,7 +36,7 @@ const keyCreateExamples = `  (umask 077; muster key create ci --role OPERATOR --
 
 func (a *app) keyCreateCommand() *cobra.Command {
 	var role string
-	var scope muster.KeyScope
+	var scope model.KeyScope
 	var expires time.Duration
 	c := &cobra.Command{
 		Use:     "create NAME",
@@ -45,7 +45,7 @@ func (a *app) keyCreateCommand() *cobra.Command {
 		Example: keyCreateExamples,
 		Args:    exactly(1, "a name for the key"),
 		RunE: func(c *cobra.Command, args []string) error {
-			in := muster.CreateAccessKeyInput{Name: args[0], Role: muster.Role(strings.ToUpper(role))}
+			in := model.CreateAccessKeyInput{Name: args[0], Role: model.Role(strings.ToUpper(role))}
 			if !scope.Unlimited() {
 				in.Scope = &scope
 			}
@@ -60,7 +60,7 @@ func (a *app) keyCreateCommand() *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&role, "role", string(muster.Viewer), "`ROLE` of the key")
+	f.StringVar(&role, "role", string(model.Viewer), "`ROLE` of the key")
 	f.StringSliceVar(&scope.Nodes, "node", nil,
 		"limit the key to nodes that match `PATTERN`, and their instances; may be repeated")
 	f.StringSliceVar(&scope.Clusters, "cluster", nil,
@@ -71,7 +71,7 @@ func (a *app) keyCreateCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) createKey(ctx context.Context, in muster.CreateAccessKeyInput) error {
+func (a *app) createKey(ctx context.Context, in model.CreateAccessKeyInput) error {
 	api, err := a.connect()
 	if err != nil {
 		return err
@@ -81,7 +81,7 @@ func (a *app) createKey(ctx context.Context, in muster.CreateAccessKeyInput) err
 		return err
 	}
 	if made.Text == nil {
-		return muster.Errorf(muster.Internal,
+		return model.Errorf(model.Internal,
 			"the server created %s but did not return its text; rotate or revoke it", made.AccessKey.ID)
 	}
 	return a.writeSecret(made, made.AccessKey, *made.Text)
@@ -109,7 +109,7 @@ func (a *app) keyListCommand() *cobra.Command {
 				return err
 			}
 			if !every {
-				keys = slices.DeleteFunc(keys, func(k *client.AccessKey) bool { return k.Status != muster.KeyActive })
+				keys = slices.DeleteFunc(keys, func(k *client.AccessKey) bool { return k.Status != model.KeyActive })
 			}
 			return a.write(keys, func(w io.Writer) { a.printKeys(w, keys...) })
 		},
@@ -129,7 +129,7 @@ func (a *app) printKeys(w io.Writer, keys ...*client.AccessKey) {
 }
 
 // scopeText describes the limits of a key.
-func scopeText(s muster.KeyScope) string {
+func scopeText(s model.KeyScope) string {
 	var parts []string
 	for _, limit := range []struct {
 		what     string
@@ -151,7 +151,7 @@ func (a *app) keyRevokeCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			k, err := api.RevokeAccessKey(c.Context(), muster.KeyID(args[0]))
+			k, err := api.RevokeAccessKey(c.Context(), model.KeyID(args[0]))
 			if err != nil {
 				return err
 			}
@@ -174,14 +174,14 @@ func (a *app) keyRotateCommand() *cobra.Command {
 		Use: "rotate KEY", Short: "Give an access key a new secret",
 		Long: keyRotateLong, Args: exactly(1, "a key's id or name"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return a.rotateKey(c.Context(), muster.KeyID(args[0]), overlap)
+			return a.rotateKey(c.Context(), model.KeyID(args[0]), overlap)
 		},
 	}
 	c.Flags().DurationVar(&overlap, "overlap", 0, "time that the old secret stays valid")
 	return c
 }
 
-func (a *app) rotateKey(ctx context.Context, id muster.KeyID, overlap time.Duration) error {
+func (a *app) rotateKey(ctx context.Context, id model.KeyID, overlap time.Duration) error {
 	api, err := a.connect()
 	if err != nil {
 		return err
@@ -198,7 +198,7 @@ func (a *app) rotateKey(ctx context.Context, id muster.KeyID, overlap time.Durat
 }
 
 // replaceOwn saves a rotated key where this command found the old one.
-func (a *app) replaceOwn(id muster.KeyID, text string) error {
+func (a *app) replaceOwn(id model.KeyID, text string) error {
 	own, err := auth.ParseKey(a.endpoint.key)
 	if err != nil || own.ID != string(id) {
 		return nil

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const labelHelp = "KEY=VALUE sets a label, KEY- removes it."
@@ -57,7 +57,7 @@ func (a *app) instanceAdoptCommand() *cobra.Command {
 		Args:  exactly(1, anInstance),
 		RunE: func(c *cobra.Command, args []string) error {
 			return a.withInstance(c.Context(), func(w io.Writer, i *client.Instance) { a.printInstances(w, []*client.Instance{i}) }, func(ctx context.Context, api *client.Client) (*client.Instance, error) {
-				return api.AdoptInstance(ctx, muster.InstanceID(args[0]))
+				return api.AdoptInstance(ctx, model.InstanceID(args[0]))
 			})
 		},
 	}
@@ -76,7 +76,7 @@ func (a *app) withInstance(ctx context.Context, print func(io.Writer, *client.In
 	return a.write(i, func(w io.Writer) { print(w, i) })
 }
 
-func (a *app) printLabels(w io.Writer, id string, labels muster.Map) {
+func (a *app) printLabels(w io.Writer, id string, labels model.Map) {
 	t := &table{whole: []int{0, 1}}
 	t.add("ID", "LABELS")
 	t.add(id, pairs(labels))
@@ -84,15 +84,15 @@ func (a *app) printLabels(w io.Writer, id string, labels muster.Map) {
 }
 
 // labelInput parses an id and label changes.
-func labelInput(args []string) (muster.LabelInput, error) {
-	in := muster.LabelInput{ID: args[0], Set: muster.Map{}}
+func labelInput(args []string) (model.LabelInput, error) {
+	in := model.LabelInput{ID: args[0], Set: model.Map{}}
 	for _, word := range args[1:] {
 		if key, value, ok := strings.Cut(word, "="); ok {
 			in.Set[key] = value
 		} else if key, ok := strings.CutSuffix(word, "-"); ok && key != "" {
 			in.Remove = append(in.Remove, key)
 		} else {
-			return in, muster.InvalidField("label",
+			return in, model.InvalidField("label",
 				"%q is neither KEY=VALUE, which sets a label, nor KEY-, which removes one", word)
 		}
 	}

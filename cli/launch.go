@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const launchLong = `Launch an instance on a node with enough free resources. Its size is a --type, or --cpus
@@ -71,7 +71,7 @@ func (a *app) launchCommand() *cobra.Command {
 	f := c.Flags()
 	l.instance.declare(f)
 	f.StringVar(&l.name, "name", "", "`NAME` of the instance; if unset, its id")
-	f.StringVar(&l.instance.image, "image", muster.DefaultImage,
+	f.StringVar(&l.instance.image, "image", model.DefaultImage,
 		"`IMAGE` to run: a name, or a reference such as nginx:1.27")
 	l.env.declare(f, "")
 	f.StringVarP(&l.file, "file", "f", "", "`FILE` with the whole description, as YAML; -: standard input")
@@ -84,7 +84,7 @@ func (a *app) launchCommand() *cobra.Command {
 
 // input merges the file and the flags into the input of the API. It always sets a request id, so that the client can
 // safely retry.
-func (l *launchFlags) input(a *app, f *pflag.FlagSet, command []string) (in muster.LaunchInstanceInput, err error) {
+func (l *launchFlags) input(a *app, f *pflag.FlagSet, command []string) (in model.LaunchInstanceInput, err error) {
 	l.origin = inputOrigin{flags: f, command: len(command) > 0}
 	if l.file != "" {
 		if in, l.origin.file, err = readLaunchFile(a.std.In, l.file); err != nil {

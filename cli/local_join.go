@@ -5,10 +5,10 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/local"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -36,13 +36,13 @@ func (a *app) joinLocalServer(ctx context.Context, f *agentFlags, log *slog.Logg
 		default:
 			err = t.admits(ctx)
 		}
-		switch code := muster.CodeOf(err); {
-		case err == nil, code != muster.Unavailable && code != muster.Unauthenticated:
+		switch code := model.CodeOf(err); {
+		case err == nil, code != model.Unavailable && code != model.Unauthenticated:
 			return t, err
-		case code == muster.Unauthenticated && refused: // retried once: a server announces itself before it answers
+		case code == model.Unauthenticated && refused: // retried once: a server announces itself before it answers
 			return t, notJoined(t, err)
 		default:
-			refused = code == muster.Unauthenticated
+			refused = code == model.Unauthenticated
 		}
 		if refused {
 			continue
@@ -66,7 +66,7 @@ func notJoined(t *endpoint, err error) error {
 	if t.first {
 		return t.explain(err)
 	}
-	return muster.Errorf(muster.Unauthenticated,
+	return model.Errorf(model.Unauthenticated,
 		"%s requires an access key, and this node has none; run muster token create with an ADMIN key, then muster "+
 			"agent --join TOKEN@HOST here", t.url)
 }
@@ -92,7 +92,7 @@ func (f *agentFlags) joinWithNewToken(ctx context.Context, t *endpoint, log *slo
 	}
 	defer func() { _ = api.Close() }()
 	ttl := localTokenTTL
-	made, err := api.CreateJoinToken(ctx, muster.CreateJoinTokenInput{TTL: &ttl})
+	made, err := api.CreateJoinToken(ctx, model.CreateJoinTokenInput{TTL: &ttl})
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (f *agentFlags) joinWithNewToken(ctx context.Context, t *endpoint, log *slo
 	f.credentials, err = agent.Join(ctx, agent.JoinOptions{
 		StateDir: f.stateDir,
 		Join:     auth.Join{Token: token, Host: t.local.at.Addr().String(), Port: int(t.local.at.Port())},
-		ID:       muster.NodeID(f.id), UserAgent: agentName(), Logger: log, Waiting: f.waiting,
+		ID:       model.NodeID(f.id), UserAgent: agentName(), Logger: log, Waiting: f.waiting,
 	})
 	if err != nil {
 		_, _ = api.RevokeJoinToken(context.WithoutCancel(ctx), made.JoinToken.ID) // if this fails, the token expires

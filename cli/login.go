@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/textfile"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -86,7 +86,7 @@ func (a *app) login(ctx context.Context, address string, flags loginFlags) error
 // nameFor returns the name for a new context: the requested one, or one derived from the host.
 func (s *config) nameFor(server, wish string) (string, error) {
 	if wish != "" {
-		return wish, muster.CheckName("--name", wish)
+		return wish, model.CheckName("--name", wish)
 	}
 	for _, c := range s.Contexts {
 		if c.Server == server {
@@ -101,7 +101,7 @@ func (s *config) nameFor(server, wish string) (string, error) {
 	if s.find(name) != nil {
 		name += "-" + u.Port()
 	}
-	if muster.CheckName("name", name) != nil || s.find(name) != nil {
+	if model.CheckName("name", name) != nil || s.find(name) != nil {
 		return "", usageError("no name for the context can be derived from the URL; give one with --name")
 	}
 	return name, nil
@@ -156,7 +156,7 @@ func (a *app) try(ctx context.Context, c configContext) (*client.AccessKey, erro
 	}
 	key, err := api.Whoami(ctx)
 	if err == nil && key == nil {
-		err = muster.Errorf(muster.Conflict,
+		err = model.Errorf(model.Conflict,
 			"%s requires no access key, so no login is needed; use it with --server", c.Server)
 	}
 	return key, err
@@ -202,7 +202,7 @@ func (a *app) pinOf(ctx context.Context, server string, chain []*x509.Certificat
 	}
 	root := issuer(chain)
 	if root == nil {
-		return auth.Pin{}, muster.Errorf(muster.Unauthenticated,
+		return auth.Pin{}, model.Errorf(model.Unauthenticated,
 			"the certificate of %s is not from an authority that this machine trusts; give the authority's "+
 				"certificates with --ca",
 			server)
@@ -210,7 +210,7 @@ func (a *app) pinOf(ctx context.Context, server string, chain []*x509.Certificat
 	pin := auth.PinOf(root)
 	file, ok := a.std.In.(*os.File)
 	if !ok || !isTerminal(file) {
-		return auth.Pin{}, muster.Errorf(muster.Unauthenticated,
+		return auth.Pin{}, model.Errorf(model.Unauthenticated,
 			"this machine does not trust the certificate authority of %s yet; give its certificates with --ca, or its "+
 				"pin from muster ca show with --ca-pin", server)
 	}
@@ -223,7 +223,7 @@ func (a *app) pinOf(ctx context.Context, server string, chain []*x509.Certificat
 		return auth.Pin{}, err
 	}
 	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
-		return auth.Pin{}, muster.Errorf(muster.Unauthenticated,
+		return auth.Pin{}, model.Errorf(model.Unauthenticated,
 			"the server is not trusted; no access key was sent to it")
 	}
 	return pin, nil

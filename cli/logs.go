@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const logsLong = `Print the console output of an instance, or the standard output and error of a service.
@@ -79,7 +79,7 @@ func (a *app) logs(ctx context.Context, of logOf, o client.LogOptions, raw bool)
 		return err
 	}
 	if isApp(of.id) {
-		return a.appLogs(ctx, api, muster.AppID(of.id), o, raw)
+		return a.appLogs(ctx, api, model.AppID(of.id), o, raw)
 	}
 	lost := false
 	if o.Follow {
@@ -92,7 +92,7 @@ func (a *app) logs(ctx context.Context, of logOf, o client.LogOptions, raw bool)
 	}
 	raw = raw || !isTerminal(a.std.Out)
 	generation, dropped, said := int64(0), int64(0), time.Time{}
-	err = readLogs(ctx, api, of, o, func(p muster.LogPiece) error {
+	err = readLogs(ctx, api, of, o, func(p model.LogPiece) error {
 		if lost {
 			a.say("reconnected")
 		}
@@ -117,14 +117,14 @@ func (a *app) logs(ctx context.Context, of logOf, o client.LogOptions, raw bool)
 	return err
 }
 
-func readLogs(ctx context.Context, api *client.Client, of logOf, o client.LogOptions, each func(muster.LogPiece) error) error {
+func readLogs(ctx context.Context, api *client.Client, of logOf, o client.LogOptions, each func(model.LogPiece) error) error {
 	if isService(of.id) {
-		return api.ServiceLogs(ctx, muster.ServiceID(of.id), o, each)
+		return api.ServiceLogs(ctx, model.ServiceID(of.id), o, each)
 	}
-	return api.InstanceLogs(ctx, muster.InstanceID(of.id), o, each)
+	return api.InstanceLogs(ctx, model.InstanceID(of.id), o, each)
 }
 
-func (a *app) printPiece(p muster.LogPiece, raw bool) error {
+func (a *app) printPiece(p model.LogPiece, raw bool) error {
 	if a.format != formatTable {
 		return a.printRecord(p)
 	}

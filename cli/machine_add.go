@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/cli/machine"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -130,7 +130,7 @@ func (a *app) addMachines(ctx context.Context, hosts []string, flags machineFlag
 			continue
 		}
 		m.sayWords(err)
-		err = muster.Errorf(muster.CodeOf(err), "%s: %w", host, err)
+		err = model.Errorf(model.CodeOf(err), "%s: %w", host, err)
 		if len(hosts) == 1 {
 			return err
 		}
@@ -151,7 +151,7 @@ func (a *app) addMachines(ctx context.Context, hosts []string, flags machineFlag
 func (a *app) serverAddresses(wish string) ([]string, error) {
 	if wish == "" && a.endpoint.local == nil {
 		if isLoopback(a.endpoint.url) {
-			return nil, muster.Errorf(muster.Conflict,
+			return nil, model.Errorf(model.Conflict,
 				"other machines cannot reach %s; name an address that they reach with --host", a.endpoint.url)
 		}
 		var err error
@@ -168,7 +168,7 @@ func (a *app) serverAddresses(wish string) ([]string, error) {
 	}
 	listening := a.endpoint.local.Addr
 	if listening.Addr().Unmap().IsLoopback() {
-		return nil, muster.Errorf(muster.Conflict,
+		return nil, model.Errorf(model.Conflict,
 			"other machines cannot join: the server listens on %s, which only this machine reaches. Set "+
 				"MUSTER_LISTEN=0.0.0.0:%d in /etc/default/muster-server and run systemctl restart muster-server, or "+
 				"start the server with --listen 0.0.0.0:%d", listening, listening.Port(), listening.Port())
@@ -177,7 +177,7 @@ func (a *app) serverAddresses(wish string) ([]string, error) {
 	if listening.Addr().IsUnspecified() {
 		var err error
 		if addresses, err = network.HostAddresses(); err != nil || len(addresses) == 0 {
-			return nil, muster.Errorf(muster.Conflict,
+			return nil, model.Errorf(model.Conflict,
 				"this machine has no address that other machines reach; name one with --host, for example of a router "+
 					"that forwards port %d", listening.Port())
 		}

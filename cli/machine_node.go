@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli/machine"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -70,7 +70,7 @@ func (m *newMachine) upgrade(
 		return nil, err
 	}
 	if m.flags.name != "" && m.flags.name != string(before.ID) {
-		return nil, muster.Errorf(muster.Conflict,
+		return nil, model.Errorf(model.Conflict,
 			"the machine is the node %s already, and nodes keep their names; leave out --name to upgrade it", before.ID)
 	}
 	m.begin("upgrade the node " + string(before.ID) + ", which keeps its role and labels")
@@ -84,13 +84,13 @@ func (m *newMachine) upgrade(
 func (m *newMachine) join(ctx context.Context, remote *machine.Connection, payload machine.Payload) error {
 	server := remote.Facts.Server
 	if server == "" {
-		return muster.Errorf(muster.Conflict,
+		return model.Errorf(model.Conflict,
 			"the machine does not reach the server at %s; open that port in the firewall, or name another address "+
 				"with --host", listed(m.servers, "or"))
 	}
 	ttl, uses := machineTokenTTL, 1
-	made, err := m.api.CreateJoinToken(ctx, muster.CreateJoinTokenInput{
-		TTL: &ttl, Uses: &uses, Role: muster.NodeRole(strings.ToUpper(m.flags.role)), Labels: m.flags.labels,
+	made, err := m.api.CreateJoinToken(ctx, model.CreateJoinTokenInput{
+		TTL: &ttl, Uses: &uses, Role: model.NodeRole(strings.ToUpper(m.flags.role)), Labels: m.flags.labels,
 	})
 	if err != nil {
 		return err
@@ -120,8 +120,8 @@ func withNameFlag(err error) error {
 // node returns the node as which a machine joined earlier. CONFLICT: this cluster does not have it.
 func (m *newMachine) node(ctx context.Context, uid string) (*client.Node, error) {
 	node, err := m.api.Node(ctx, uid)
-	if muster.CodeOf(err) == muster.NotFound || err == nil && node.Status == muster.Removed {
-		return nil, muster.Errorf(muster.Conflict,
+	if model.CodeOf(err) == model.NotFound || err == nil && node.Status == model.Removed {
+		return nil, model.Errorf(model.Conflict,
 			"the machine has joined as a node (%s) that this cluster does not have; if it belongs to no other "+
 				"cluster, join it with muster token create, and keep what runs on it", uid)
 	}
@@ -135,7 +135,7 @@ func (m *newMachine) awaitAgent(ctx context.Context, uid string, after int64) (*
 	defer cancel()
 	var node *client.Node
 	err := m.api.WatchNodes(within, nil, client.WatchOptions{StartOver: true}, func(e client.Event) error {
-		if n := e.Node; n != nil && string(n.UID) == uid && n.Incarnation > after && n.Status == muster.Healthy {
+		if n := e.Node; n != nil && string(n.UID) == uid && n.Incarnation > after && n.Status == model.Healthy {
 			node = n
 			return errSeen
 		}

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/model"
 )
 
 func isService(id string) bool { return naming.IsServiceID(id) }
@@ -19,16 +19,16 @@ func isApp(id string) bool { return naming.IsAppID(id) }
 // serviceInstanceOrApp does the same as serviceOrInstance for a command that takes apps too.
 func serviceInstanceOrApp(ctx context.Context, api *client.Client, given string) (string, error) {
 	id, err := serviceOrInstance(ctx, api, given)
-	missing := muster.CodeOf(err) == muster.NotFound
+	missing := model.CodeOf(err) == model.NotFound
 	if id == given && err == nil || err != nil && !missing && !strings.Contains(given, "/") {
 		return id, err
 	}
-	o, noApp := api.App(ctx, muster.AppID(given))
+	o, noApp := api.App(ctx, model.AppID(given))
 	switch {
 	case noApp != nil: // also for a server without apps
 		return id, err
 	case err == nil:
-		return "", muster.Errorf(muster.Conflict, "%s is the name of %s and of the app %s: use an id",
+		return "", model.Errorf(model.Conflict, "%s is the name of %s and of the app %s: use an id",
 			quote(given), id, o.ID)
 	}
 	return string(o.ID), nil
@@ -37,11 +37,11 @@ func serviceInstanceOrApp(ctx context.Context, api *client.Client, given string)
 // serviceOrInstance resolves the argument of a command that takes both kinds to an id. NOT_FOUND: nothing has the name;
 // CONFLICT: several objects have it.
 func serviceOrInstance(ctx context.Context, api *client.Client, given string) (string, error) {
-	if err := muster.CheckID("id", given); err != nil || isService(given) || naming.IsInstanceID(given) {
+	if err := model.CheckID("id", given); err != nil || isService(given) || naming.IsInstanceID(given) {
 		return given, err
 	}
 	var choice naming.Choice
-	for s, err := range api.AllServices(ctx, &muster.ServiceFilter{Name: &given}) {
+	for s, err := range api.AllServices(ctx, &model.ServiceFilter{Name: &given}) {
 		if err != nil {
 			return "", err
 		}
@@ -49,20 +49,20 @@ func serviceOrInstance(ctx context.Context, api *client.Client, given string) (s
 			break
 		}
 	}
-	statuses := slices.DeleteFunc(muster.InstanceStatuses(),
-		func(s muster.InstanceStatus) bool { return s == muster.Terminated })
-	for i, err := range api.AllInstances(ctx, &muster.InstanceFilter{Name: &given, Status: statuses}) {
+	statuses := slices.DeleteFunc(model.InstanceStatuses(),
+		func(s model.InstanceStatus) bool { return s == model.Terminated })
+	for i, err := range api.AllInstances(ctx, &model.InstanceFilter{Name: &given, Status: statuses}) {
 		if err != nil {
 			return "", err
 		}
-		if !choice.Add(naming.Instance(i.ID, i.Status, muster.NodeID(nodeOf(i)))) {
+		if !choice.Add(naming.Instance(i.ID, i.Status, model.NodeID(nodeOf(i)))) {
 			break
 		}
 	}
 	if id, err := choice.ID(given); id != given {
 		return id, err
 	}
-	return "", muster.Errorf(muster.NotFound,
+	return "", model.Errorf(model.NotFound,
 		"there is no service or instance %s: see muster service list and muster instance list", quote(given))
 }
 
@@ -71,19 +71,19 @@ func serviceOrInstance(ctx context.Context, api *client.Client, given string) (s
 func logID(ctx context.Context, api *client.Client, kinds, given string) (string, error) {
 	switch {
 	case kinds == "SERVICE" && !isService(given):
-		s, err := api.Service(ctx, muster.ServiceID(given))
+		s, err := api.Service(ctx, model.ServiceID(given))
 		if err != nil {
 			return "", err
 		}
 		return string(s.ID), nil
 	case kinds == "INSTANCE" && !isService(given) && !naming.IsInstanceID(given):
-		i, err := api.Instance(ctx, muster.InstanceID(given))
+		i, err := api.Instance(ctx, model.InstanceID(given))
 		if err != nil {
 			return "", err
 		}
 		return string(i.ID), nil
 	case kinds == "APP":
-		o, err := api.App(ctx, muster.AppID(given))
+		o, err := api.App(ctx, model.AppID(given))
 		if err != nil {
 			return "", err
 		}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func (a *app) nodeCommand() *cobra.Command {
@@ -44,7 +44,7 @@ func (a *app) nodeListCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) listNodes(ctx context.Context, filter *muster.NodeFilter) error {
+func (a *app) listNodes(ctx context.Context, filter *model.NodeFilter) error {
 	c, err := a.connect()
 	if err != nil {
 		return err
@@ -56,9 +56,9 @@ func (a *app) listNodes(ctx context.Context, filter *muster.NodeFilter) error {
 	return a.write(nodes, func(w io.Writer) { a.printNodes(w, nodes) })
 }
 
-func (a *app) followNodes(ctx context.Context, filter *muster.NodeFilter) error {
+func (a *app) followNodes(ctx context.Context, filter *model.NodeFilter) error {
 	return a.follow(ctx, following{
-		table: a.nodeTable().reserve(map[int]string{1: string(muster.Unhealthy)}),
+		table: a.nodeTable().reserve(map[int]string{1: string(model.Unhealthy)}),
 		watch: func(c *client.Client, o client.WatchOptions, each func(client.Event) error) error {
 			return c.WatchNodes(ctx, filter, o, each)
 		},
@@ -102,7 +102,7 @@ func nodeStatus(n *client.Node) string {
 		return string(n.Status) + " (draining)"
 	case !n.Schedulable:
 		return string(n.Status) + " (cordoned)"
-	case n.Role == muster.Storage:
+	case n.Role == model.Storage:
 		return string(n.Status) + " (storage)"
 	}
 	return string(n.Status)

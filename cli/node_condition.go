@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // printNodeConditions prints the problems of nodes, each with the command that repairs it. Nothing is shortened, so
 // that the command can be copied.
-func (a *app) printNodeConditions(w io.Writer, conditions []muster.NodeCondition) {
+func (a *app) printNodeConditions(w io.Writer, conditions []model.NodeCondition) {
 	color := a.painter()
 	for _, c := range conditions {
 		about := ""

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/muster-cloud/muster/cli/internal/yamlfile"
 	"github.com/muster-cloud/muster/internal/units"
-	"github.com/muster-cloud/muster/internal/yamlfile"
 )
 
 // Formats of -o.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // pollInterval is the time between two queries of a wait without a watch. It is less than startedAfter, so that the
@@ -18,24 +18,24 @@ const pollInterval = 250 * time.Millisecond
 // poller reads the current state of one object as an event.
 type poller func(context.Context) (client.Event, error)
 
-func pollInstance(api *client.Client, id muster.InstanceID) poller {
+func pollInstance(api *client.Client, id model.InstanceID) poller {
 	return func(ctx context.Context) (client.Event, error) {
 		i, err := api.Instance(ctx, id)
-		return client.Event{Type: muster.EventPresent, Instance: i}, err
+		return client.Event{Type: model.EventPresent, Instance: i}, err
 	}
 }
 
-func pollService(api *client.Client, id muster.ServiceID) poller {
+func pollService(api *client.Client, id model.ServiceID) poller {
 	return func(ctx context.Context) (client.Event, error) {
 		s, err := api.Service(ctx, id)
-		return client.Event{Type: muster.EventPresent, Service: s}, err
+		return client.Event{Type: model.EventPresent, Service: s}, err
 	}
 }
 
-func pollNode(api *client.Client, uid muster.NodeUID) poller {
+func pollNode(api *client.Client, uid model.NodeUID) poller {
 	return func(ctx context.Context) (client.Event, error) {
 		n, err := api.Node(ctx, string(uid))
-		return client.Event{Type: muster.EventPresent, Node: n}, err
+		return client.Event{Type: model.EventPresent, Node: n}, err
 	}
 }
 
@@ -43,8 +43,8 @@ func pollNode(api *client.Client, uid muster.NodeUID) poller {
 // while queries work. Otherwise it returns ended. A deleted object is delivered as SYNCED with Left, and ends the
 // polling with NOT_FOUND.
 func (read poller) after(ctx context.Context, ended error, each func(client.Event) error) error {
-	code := muster.CodeOf(ended)
-	if !errors.Is(ended, client.ErrNoWebSocket) && code != muster.Invalid && code != muster.Forbidden {
+	code := model.CodeOf(ended)
+	if !errors.Is(ended, client.ErrNoWebSocket) && code != model.Invalid && code != model.Forbidden {
 		return ended
 	}
 	tick := time.NewTicker(pollInterval)
@@ -66,12 +66,12 @@ func (read poller) once(ctx context.Context, each func(client.Event) error) erro
 	if err == nil {
 		return each(event)
 	}
-	switch muster.CodeOf(err) {
-	case muster.Unavailable, muster.Limit: // like a watch, the wait outlasts a restart of the server
+	switch model.CodeOf(err) {
+	case model.Unavailable, model.Limit: // like a watch, the wait outlasts a restart of the server
 		return nil
-	case muster.NotFound:
-		return cmp.Or(each(client.Event{Type: muster.EventSynced, Left: true}), err)
-	case muster.Invalid: // not an error of the command line, which the server has accepted
+	case model.NotFound:
+		return cmp.Or(each(client.Event{Type: model.EventSynced, Left: true}), err)
+	case model.Invalid: // not an error of the command line, which the server has accepted
 		return &waitError{fmt.Sprintf("the operation continues, but its result cannot be read: %v", err)}
 	}
 	return err

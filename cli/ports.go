@@ -7,9 +7,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/model"
 )
 
 // nodePorts forwards ports of the node to services.
@@ -19,10 +19,10 @@ type nodePorts struct {
 }
 
 // Publish forwards exactly these ports and removes all other forwards.
-func (p nodePorts) Publish(_ context.Context, ports []deploy.Port) (map[muster.ServiceID]error, error) {
+func (p nodePorts) Publish(_ context.Context, ports []deploy.Port) (map[model.ServiceID]error, error) {
 	groups := map[string][]deploy.Port{}
 	for _, port := range ports {
-		owner := muster.PortOwner(port.Owner, port.Shared, port.Published)
+		owner := model.PortOwner(port.Owner, port.Shared, port.Published)
 		groups[owner] = append(groups[owner], port)
 	}
 	var owners []string
@@ -37,7 +37,7 @@ func (p nodePorts) Publish(_ context.Context, ports []deploy.Port) (map[muster.S
 	if err := p.publisher.Keep(owners); err != nil {
 		return nil, err
 	}
-	refused := map[muster.ServiceID]error{}
+	refused := map[model.ServiceID]error{}
 	for owner, group := range groups {
 		if err := p.publish(owner, group); err != nil {
 			for _, port := range group {
@@ -57,7 +57,7 @@ func (p nodePorts) publish(owner string, group []deploy.Port) error {
 		if err != nil {
 			return fmt.Errorf("the instance has no address: %w", err)
 		}
-		if port.Use == first.Use && len(targets) < muster.MaxSharedPort {
+		if port.Use == first.Use && len(targets) < model.MaxSharedPort {
 			targets = append(targets, netip.AddrPortFrom(addr, uint16(port.To)))
 		}
 	}

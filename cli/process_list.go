@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unsafe"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // The first group of each pattern is a secret.
@@ -41,7 +41,7 @@ func hideSecretArguments(args []string) []string {
 // secretPattern returns the pattern of the secrets in an argument.
 func secretPattern(previous, argument string) *regexp.Regexp {
 	switch {
-	case muster.Redacted(argument) != argument:
+	case model.Redacted(argument) != argument:
 		return flagValue
 	case previous == "--env", previous == "-e",
 		strings.HasPrefix(argument, "--env="), strings.HasPrefix(argument, "-e"):

@@ -13,9 +13,9 @@ import (
 
 	"github.com/muster-cloud/muster/internal/phrase"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -146,7 +146,7 @@ func (t *quickstart) awaitNode(ctx context.Context) (node *client.Node, err erro
 		return nil, ctx.Err()
 	case since := <-t.cursor:
 		err = t.api.WatchNodes(ctx, nil, client.WatchOptions{Since: since}, func(e client.Event) error {
-			if e.Type == muster.EventChange && e.Node != nil && e.Node.Status == muster.Healthy {
+			if e.Type == model.EventChange && e.Node != nil && e.Node.Status == model.Healthy {
 				node = e.Node
 				return errSeen
 			}
@@ -179,19 +179,19 @@ func (t *quickstart) reportInstance(ctx context.Context) error {
 // ensureInstance returns the instance of an earlier run, restarted if necessary, or launches a new one.
 func (t *quickstart) ensureInstance(ctx context.Context) (i *client.Instance, how string, err error) {
 	name := helloName
-	for i, err := range t.api.AllInstances(ctx, &muster.InstanceFilter{Name: &name}) {
+	for i, err := range t.api.AllInstances(ctx, &model.InstanceFilter{Name: &name}) {
 		if err != nil {
 			return nil, "", err
 		}
 		switch i.Status {
-		case muster.Running, muster.Provisioning, muster.Pending:
+		case model.Running, model.Provisioning, model.Pending:
 			return i, "is still here", nil
-		case muster.Stopped, muster.Failed:
+		case model.Stopped, model.Failed:
 			i, err := t.api.StartInstance(ctx, i.ID)
 			return i, "started again", err
 		}
 	}
-	i, err = t.api.LaunchInstance(ctx, muster.LaunchInstanceInput{Type: muster.Nano, Name: helloName, Image: image.Minimal})
+	i, err = t.api.LaunchInstance(ctx, model.LaunchInstanceInput{Type: model.Nano, Name: helloName, Image: image.Minimal})
 	return i, "launched", err
 }
 
@@ -232,7 +232,7 @@ func (t *quickstart) endInstances(ctx context.Context) (string, error) {
 // liveInstances returns the instances that are not terminated.
 func (t *quickstart) liveInstances(ctx context.Context) ([]*client.Instance, error) {
 	all, err := collect(t.api.AllInstances(ctx, nil))
-	return slices.DeleteFunc(all, func(i *client.Instance) bool { return i.Status == muster.Terminated }), err
+	return slices.DeleteFunc(all, func(i *client.Instance) bool { return i.Status == model.Terminated }), err
 }
 
 // serverFlag returns the flag that the printed commands need to find this server.

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -23,12 +23,12 @@ func (t *quickstart) reportApp(ctx context.Context) error {
 	began, how := time.Now(), "is still here"
 	o, err := t.api.App(ctx, demoName)
 	switch {
-	case muster.CodeOf(err) == muster.NotFound:
+	case model.CodeOf(err) == model.NotFound:
 		var d *client.Deployment
 		if d, err = t.api.DeployApp(ctx, t.demoApp()); err == nil {
 			o, how = d.App, "deployed"
 		}
-	case err == nil && o.Desired == muster.WantStopped:
+	case err == nil && o.Desired == model.WantStopped:
 		how = "started again"
 		o, err = t.api.StartApp(ctx, o.ID)
 	}
@@ -50,18 +50,18 @@ func (t *quickstart) reportApp(ctx context.Context) error {
 }
 
 // demoApp returns the first deployment. Its times are short, so that people who try an update do not wait long.
-func (t *quickstart) demoApp() muster.DeployAppInput {
+func (t *quickstart) demoApp() model.DeployAppInput {
 	// Neither the services of this cluster nor other clusters get the last port of its share soon.
 	port := t.flags.server.PublishFrom + portsPerCluster - 1
 	for tries := 1; tries < portsPerCluster && !canListen(net.JoinHostPort("", strconv.Itoa(port))); tries++ {
 		port--
 	}
-	return muster.DeployAppInput{
-		Name: demoName, Replicas: new(2), Env: muster.Map{"GREETING": "Hello"},
-		AppSettings: muster.AppSettings{
-			Type: new(muster.Nano), Command: []string{"sh", "-c", demoScript}, Port: new(8080),
-			Publish:   &muster.Published{Port: port, Protocol: muster.TCP},
-			Checks:    []muster.Check{{Name: "page", Kind: muster.HTTPCheck}},
+	return model.DeployAppInput{
+		Name: demoName, Replicas: new(2), Env: model.Map{"GREETING": "Hello"},
+		AppSettings: model.AppSettings{
+			Type: new(model.Nano), Command: []string{"sh", "-c", demoScript}, Port: new(8080),
+			Publish:   &model.Published{Port: port, Protocol: model.TCP},
+			Checks:    []model.Check{{Name: "page", Kind: model.HTTPCheck}},
 			StableFor: new(time.Second), DrainFor: new(time.Second),
 		},
 	}
@@ -78,7 +78,7 @@ func (t *quickstart) reportAppCommands() {
 func (t *quickstart) stopApps(ctx context.Context) error {
 	apps, err := collect(t.api.AllApps(ctx, nil))
 	for _, o := range apps {
-		if _, err := t.api.StopApp(ctx, o.ID); err != nil && o.Desired != muster.WantTerminated {
+		if _, err := t.api.StopApp(ctx, o.ID); err != nil && o.Desired != model.WantTerminated {
 			return err
 		}
 	}

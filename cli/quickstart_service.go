@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -37,23 +37,23 @@ func (t *quickstart) reportService(ctx context.Context, i *client.Instance) erro
 // ensureService returns the service of an earlier run, restarted if necessary, or deploys a new one.
 func (t *quickstart) ensureService(ctx context.Context, i *client.Instance) (s *client.Service, how string, err error) {
 	name := siteName
-	for s, err := range t.api.AllServices(ctx, &muster.ServiceFilter{Name: &name, InstanceID: &i.ID}) {
+	for s, err := range t.api.AllServices(ctx, &model.ServiceFilter{Name: &name, InstanceID: &i.ID}) {
 		if err != nil {
 			return nil, "", err
 		}
 		switch s.Status {
-		case muster.ServiceRemoving, muster.ServiceRemoved:
-		case muster.ServiceStopped, muster.ServiceFailed:
+		case model.ServiceRemoving, model.ServiceRemoved:
+		case model.ServiceStopped, model.ServiceFailed:
 			s, err := t.api.StartService(ctx, s.ID)
 			return s, "started again", err
 		default:
 			return s, "is still here", nil
 		}
 	}
-	s, err = t.api.DeployService(ctx, muster.DeployServiceInput{
-		InstanceID: &i.ID, Name: siteName, Port: sitePort, Publish: &muster.Published{Protocol: muster.TCP},
+	s, err = t.api.DeployService(ctx, model.DeployServiceInput{
+		InstanceID: &i.ID, Name: siteName, Port: sitePort, Publish: &model.Published{Protocol: model.TCP},
 		Command: []string{"sh", "-c", fmt.Sprintf("mkdir -p /tmp/site && echo '%s' >/tmp/site/index.html && exec httpd -f -p %d -h /tmp/site", sitePage, sitePort)},
-		Checks:  []muster.Check{{Name: "page", Kind: muster.HTTPCheck, Body: "It runs"}},
+		Checks:  []model.Check{{Name: "page", Kind: model.HTTPCheck, Body: "It runs"}},
 	})
 	return s, "deployed", err
 }

@@ -3,7 +3,7 @@ package cli
 import (
 	"regexp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // urlPassword matches a URL up to the end of its password.
@@ -12,5 +12,5 @@ var urlPassword = regexp.MustCompile(`(://[^/\s:@]*):[^/\s]+@`)
 // redacted hides access keys, tokens and the passwords of URLs. Users paste them into the wrong flag or line, and
 // messages end up in logs.
 func redacted(text string) string {
-	return urlPassword.ReplaceAllString(muster.Redacted(text), "$1:xxxxx@")
+	return urlPassword.ReplaceAllString(model.Redacted(text), "$1:xxxxx@")
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func (a *app) registrationCommand() *cobra.Command {
@@ -22,8 +22,8 @@ func (a *app) registrationCommand() *cobra.Command {
 		a.registrationPrometheusCommand())
 }
 
-func registrationNarrowing() *narrowing[muster.RegistrationFilter] {
-	type filter = muster.RegistrationFilter
+func registrationNarrowing() *narrowing[model.RegistrationFilter] {
+	type filter = model.RegistrationFilter
 	return &narrowing[filter]{criteria: []criterion[filter]{
 		{key: "cluster", flag: "only entries of the cluster `NAME`", add: func(f *filter, v string) { f.Cluster = v }},
 		{key: "protocol", flag: "only entries with this `PROTOCOL`", add: func(f *filter, v string) { f.Protocol = v }},
@@ -61,7 +61,7 @@ func (a *app) registrationQueryCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) queryRegistrations(ctx context.Context, f muster.RegistrationFilter, preferred bool) error {
+func (a *app) queryRegistrations(ctx context.Context, f model.RegistrationFilter, preferred bool) error {
 	api, err := a.connect()
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func annotationsOf(e *client.Entry) string {
 
 // entryFlags identify an entry.
 type entryFlags struct {
-	muster.DeregisterInput
+	model.DeregisterInput
 	port int
 }
 
@@ -142,7 +142,7 @@ as 1d12h.`
 
 func (a *app) registrationAddCommand() *cobra.Command {
 	var entry entryFlags
-	var in muster.RegisterInput
+	var in model.RegisterInput
 	var ttl string
 	var annotations []string
 	c := &cobra.Command{
@@ -153,7 +153,7 @@ func (a *app) registrationAddCommand() *cobra.Command {
 			entry.read(c.Flags(), args)
 			in.Cluster, in.Protocol, in.Service, in.Address, in.Port = entry.Cluster, entry.Protocol, entry.Service, entry.Address, entry.Port
 			if ttl != "" {
-				span, err := muster.ParseRegistrationTTL("--ttl", ttl)
+				span, err := model.ParseRegistrationTTL("--ttl", ttl)
 				if err != nil {
 					return err
 				}
@@ -169,7 +169,7 @@ func (a *app) registrationAddCommand() *cobra.Command {
 	}
 	f := c.Flags()
 	entry.declare(f)
-	in.Priority = f.Int("priority", muster.DefaultPriority, "priority from 1 to 255; readers prefer lower values")
+	in.Priority = f.Int("priority", model.DefaultPriority, "priority from 1 to 255; readers prefer lower values")
 	f.StringVar(&ttl, "ttl", "",
 		"`SPAN` after which readers drop the entry, or never; if unset, the maximum of the feed")
 	f.StringArrayVar(&annotations, "annotation", nil, "annotation `KEY=VALUE`; may be repeated")
@@ -177,8 +177,8 @@ func (a *app) registrationAddCommand() *cobra.Command {
 }
 
 // readAnnotations parses KEY=VALUE texts. Values may contain commas and quotes.
-func readAnnotations(texts []string) (muster.Map, error) {
-	m := muster.Map{}
+func readAnnotations(texts []string) (model.Map, error) {
+	m := model.Map{}
 	for _, text := range texts {
 		key, value, ok := strings.Cut(text, "=")
 		if _, twice := m[key]; !ok || twice {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli/render"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -50,7 +50,7 @@ func (a *app) registrationPrometheusCommand() *cobra.Command {
 }
 
 // prometheusTargets renders matching entries as a file of scrape targets. The guard counts the targets.
-func prometheusTargets(f muster.RegistrationFilter) render.Content {
+func prometheusTargets(f model.RegistrationFilter) render.Content {
 	return func(a *render.Answer) ([]byte, render.Calls, error) {
 		found, err := a.Select(f)
 		if err != nil {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const registrationWatchLong = `Follow the discovery feed. First, a REGISTER is printed for each existing entry. Then
@@ -44,7 +44,7 @@ func (a *app) registrationWatchCommand() *cobra.Command {
 }
 
 // watchRegistrations prints events until ctx ends, then the cursor.
-func (a *app) watchRegistrations(ctx context.Context, filter *muster.RegistrationFilter, o client.WatchOptions) error {
+func (a *app) watchRegistrations(ctx context.Context, filter *model.RegistrationFilter, o client.WatchOptions) error {
 	api, err := a.connect()
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (a *app) printFeedEvent(e client.Event) error {
 	}
 	r := e.Registration
 	reason := e.Reason
-	if reason == string(muster.EntryRegistered) { // the action already says this
+	if reason == string(model.EntryRegistered) { // the action already says this
 		reason = ""
 	}
 	line := fmt.Sprintf("%s  %-8s  %-20s  %-21s  priority %s", timestamp(e.At), told.Action,
@@ -100,7 +100,7 @@ func (a *app) printFeedEvent(e client.Event) error {
 		}
 	}
 	if r.Stale && !e.Left {
-		line += "  " + a.painter()(string(muster.EntryStale))
+		line += "  " + a.painter()(string(model.EntryStale))
 	}
 	_, err := fmt.Fprintln(a.std.Out, oneLine(line))
 	return err

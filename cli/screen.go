@@ -9,14 +9,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // screen puts the local terminal into raw mode for a remote command, and reports changes of its size.
 type screen struct {
 	in    io.Reader
-	files []*os.File           // terminals to ask for the size, the best one first
-	sizes chan muster.ExecSize // receives the newest size after a change
+	files []*os.File          // terminals to ask for the size, the best one first
+	sizes chan model.ExecSize // receives the newest size after a change
 	once  sync.Once
 	done  chan struct{}
 	told  sync.WaitGroup
@@ -28,7 +28,7 @@ type screen struct {
 
 // openScreen starts to report size changes. close ends this and restores the terminal.
 func openScreen(in io.Reader, out io.Writer) *screen {
-	s := &screen{in: in, sizes: make(chan muster.ExecSize, 1), done: make(chan struct{})}
+	s := &screen{in: in, sizes: make(chan model.ExecSize, 1), done: make(chan struct{})}
 	for _, end := range []any{out, in} {
 		if file, ok := end.(*os.File); ok && isTerminal(file) {
 			s.files = append(s.files, file)
@@ -55,13 +55,13 @@ func openScreen(in io.Reader, out io.Writer) *screen {
 }
 
 // size returns the size of the terminal, or 24 rows and 80 columns if it is unknown.
-func (s *screen) size() muster.ExecSize {
+func (s *screen) size() model.ExecSize {
 	for _, file := range s.files {
 		if size, err := unix.IoctlGetWinsize(int(file.Fd()), unix.TIOCGWINSZ); err == nil && size.Col > 0 && size.Row > 0 {
-			return muster.ExecSize{Rows: int(size.Row), Columns: int(size.Col)}
+			return model.ExecSize{Rows: int(size.Row), Columns: int(size.Col)}
 		}
 	}
-	return muster.ExecSize{Rows: 24, Columns: 80}
+	return model.ExecSize{Rows: 24, Columns: 80}
 }
 
 // Read reads keys. The terminal enters raw mode with the first call, after the server was reached. Until then, Ctrl-C

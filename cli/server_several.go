@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -43,7 +43,7 @@ func (a *app) serverListCommand() *cobra.Command {
 	}
 }
 
-func printServers(w io.Writer, all []*muster.Server) {
+func printServers(w io.Writer, all []*model.Server) {
 	t := &table{whole: []int{0, 1}}
 	t.add("NAME", "ADDRESS", "ROLE", "VOTES", "STATUS", "VERSION")
 	var notes []string
@@ -51,7 +51,7 @@ func printServers(w io.Writer, all []*muster.Server) {
 		votes := map[bool]string{true: "yes", false: "no"}[s.Votes]
 		t.add(s.Name, s.Address, string(s.Role), votes, string(s.Status), s.Version)
 		for _, problem := range s.Problems {
-			notes = append(notes, s.Name+": "+muster.Printable(problem, muster.MaxReasonBytes))
+			notes = append(notes, s.Name+": "+model.Printable(problem, model.MaxReasonBytes))
 		}
 		if s.UpgradeNext {
 			notes = append(notes, "the versions differ: upgrade "+s.Name+" next")
@@ -76,7 +76,7 @@ func (a *app) serverRemoveCommand() *cobra.Command {
 				return err
 			}
 			if err := api.RemoveServer(c.Context(), args[0]); errors.Is(err, context.DeadlineExceeded) {
-				return muster.Errorf(muster.Unavailable,
+				return model.Errorf(model.Unavailable,
 					"%w; a removal that has begun continues: see muster server list", err)
 			} else if err != nil {
 				return err

@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func (a *app) serviceCommand() *cobra.Command {
@@ -44,7 +44,7 @@ func (a *app) serviceCommand() *cobra.Command {
 type serviceVerb struct {
 	use, short string
 	goal       serviceGoal
-	call       func(*client.Client, context.Context, muster.ServiceID) (*client.Service, error)
+	call       func(*client.Client, context.Context, model.ServiceID) (*client.Service, error)
 }
 
 const aService = "a service's id or name"
@@ -58,7 +58,7 @@ func (a *app) serviceVerbCommand(v serviceVerb) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			service, err := v.call(api, c.Context(), muster.ServiceID(args[0]))
+			service, err := v.call(api, c.Context(), model.ServiceID(args[0]))
 			if err != nil {
 				return err
 			}
@@ -91,7 +91,7 @@ func (a *app) serviceListCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) listServices(ctx context.Context, filter *muster.ServiceFilter) error {
+func (a *app) listServices(ctx context.Context, filter *model.ServiceFilter) error {
 	c, err := a.connect()
 	if err != nil {
 		return err
@@ -103,9 +103,9 @@ func (a *app) listServices(ctx context.Context, filter *muster.ServiceFilter) er
 	return a.write(services, func(w io.Writer) { a.printServices(w, services) })
 }
 
-func (a *app) followServices(ctx context.Context, filter *muster.ServiceFilter) error {
+func (a *app) followServices(ctx context.Context, filter *model.ServiceFilter) error {
 	return a.follow(ctx, following{
-		table: a.serviceTable().reserve(map[int]string{2: string(muster.ServiceRemoved) + isGone, 3: string(muster.HealthOK) + isWithheld}),
+		table: a.serviceTable().reserve(map[int]string{2: string(model.ServiceRemoved) + isGone, 3: string(model.HealthOK) + isWithheld}),
 		watch: func(c *client.Client, o client.WatchOptions, each func(client.Event) error) error {
 			return c.WatchServices(ctx, filter, o, each)
 		},
@@ -166,11 +166,11 @@ func hostOf(s *client.Service) string {
 
 // publishedAt returns the address of a service outside its instance; empty if it has none.
 func publishedAt(s *client.Service) string {
-	if s.Publish == nil || s.Publish.Port == 0 || s.Node == nil || s.Status == muster.ServiceRemoved {
+	if s.Publish == nil || s.Publish.Port == 0 || s.Node == nil || s.Status == model.ServiceRemoved {
 		return ""
 	}
 	at := net.JoinHostPort(s.Publish.At(s.Node.Addr), strconv.Itoa(s.Publish.Port))
-	if s.Publish.Protocol != muster.TCP {
+	if s.Publish.Protocol != model.TCP {
 		at += "/" + strings.ToLower(string(s.Publish.Protocol))
 	}
 	return at
@@ -186,7 +186,7 @@ func serviceReason(s *client.Service) string {
 
 // serviceState returns the status and, for a running service, its health.
 func serviceState(s *client.Service) string {
-	if s.Status == muster.ServiceRunning {
+	if s.Status == model.ServiceRunning {
 		return string(s.Status) + " and " + string(s.Health)
 	}
 	return string(s.Status)
@@ -200,7 +200,7 @@ func (a *app) serviceShowCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			service, err := api.Service(c.Context(), muster.ServiceID(args[0]))
+			service, err := api.Service(c.Context(), model.ServiceID(args[0]))
 			if err != nil {
 				return err
 			}
@@ -266,7 +266,7 @@ func (a *app) printChecks(w io.Writer, s *client.Service) {
 	if len(s.Checks) == 0 {
 		return
 	}
-	found := map[string]muster.CheckResult{}
+	found := map[string]model.CheckResult{}
 	for _, r := range s.CheckResults {
 		found[r.Name] = r
 	}
@@ -276,7 +276,7 @@ func (a *app) printChecks(w io.Writer, s *client.Service) {
 	for _, c := range s.Checks {
 		r, since := found[c.Name], ""
 		if r.Status == "" {
-			r.Status = muster.CheckUnknown
+			r.Status = model.CheckUnknown
 		}
 		if r.Since != nil {
 			since = ago(time.Now(), *r.Since)
@@ -287,7 +287,7 @@ func (a *app) printChecks(w io.Writer, s *client.Service) {
 }
 
 // checkText describes what a check probes.
-func checkText(c muster.Check, servicePort int) string { return phrase.Check(c, servicePort) }
+func checkText(c model.Check, servicePort int) string { return phrase.Check(c, servicePort) }
 
 // firstLine returns the first non-empty line. Nagios plugins print their summary there.
 func firstLine(text string) string {
@@ -295,7 +295,7 @@ func firstLine(text string) string {
 	return strings.TrimRight(line, " \t\r")
 }
 
-func registrationTexts(specs []muster.RegistrationSpec) string {
+func registrationTexts(specs []model.RegistrationSpec) string {
 	texts := make([]string, len(specs))
 	for i, r := range specs {
 		texts[i] = registrationText(r)
@@ -303,7 +303,7 @@ func registrationTexts(specs []muster.RegistrationSpec) string {
 	return strings.Join(texts, ", ")
 }
 
-func registrationText(r muster.RegistrationSpec) string {
+func registrationText(r model.RegistrationSpec) string {
 	text := r.Cluster + "/" + r.Protocol
 	if r.Service != "" {
 		text += "/" + r.Service

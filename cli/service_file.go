@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/cli/internal/yamlfile"
 	"github.com/muster-cloud/muster/internal/textfile"
 	"github.com/muster-cloud/muster/internal/units"
-	"github.com/muster-cloud/muster/internal/yamlfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 // maxInputFile is the maximum size of the file of a service or an instance, in bytes.
@@ -35,9 +35,9 @@ func (k limitKeys) onto(file *yamlfile.File, cpu, memory, disk *int) error {
 }
 
 // readLaunchFile reads the file of `instance launch`.
-func readLaunchFile(stdin io.Reader, name string) (muster.LaunchInstanceInput, *yamlfile.File, error) {
+func readLaunchFile(stdin io.Reader, name string) (model.LaunchInstanceInput, *yamlfile.File, error) {
 	var in struct {
-		muster.LaunchInstanceInput
+		model.LaunchInstanceInput
 		limitKeys
 	}
 	file, err := decodeInputFile(stdin, name, &in)
@@ -49,7 +49,7 @@ func readLaunchFile(stdin io.Reader, name string) (muster.LaunchInstanceInput, *
 
 // deployFile is the content of the file of `service deploy`.
 type deployFile struct {
-	muster.DeployServiceInput
+	model.DeployServiceInput
 	limitKeys
 	Upload string `json:"upload"`
 }
@@ -65,16 +65,16 @@ func readDeployFile(stdin io.Reader, name string) (in deployFile, file *yamlfile
 }
 
 // readRegisterFile reads the file of `service register`.
-func readRegisterFile(stdin io.Reader, name string) (in muster.RegisterServiceInput, file *yamlfile.File, err error) {
+func readRegisterFile(stdin io.Reader, name string) (in model.RegisterServiceInput, file *yamlfile.File, err error) {
 	file, err = decodeInputFile(stdin, name, &in)
 	completeExposure(in.Publish, in.Checks)
 	return in, file, err
 }
 
 // completeExposure sets the defaults of --publish and --check for keys that a file leaves out.
-func completeExposure(publish *muster.Published, checks []muster.Check) {
+func completeExposure(publish *model.Published, checks []model.Check) {
 	if publish != nil {
-		publish.Protocol = cmp.Or(publish.Protocol, muster.TCP)
+		publish.Protocol = cmp.Or(publish.Protocol, model.TCP)
 	}
 	for i := range checks {
 		checks[i].Name = cmp.Or(checks[i].Name, strings.ToLower(string(checks[i].Kind)))
@@ -125,18 +125,18 @@ func inputFileRules() map[string]yamlfile.Field {
 		"memLimitMb":  {Example: "512", Parse: parsedBy(readMemory)},
 		"diskLimitMb": {Example: "1024", Parse: parsedBy(readMiB)},
 		"volumes":     {Example: "data:/var/lib/app", Parse: parsedBy(readFileVolume)},
-		"image":       {Example: muster.DefaultImage},
+		"image":       {Example: model.DefaultImage},
 		"name":        {Example: "web"},
 		"upload":      {Example: "./build", NonZero: true},
 		"port":        {Example: "8080", Nullable: true},
 
 		"publish":          {Example: "30080", Nullable: true, Parse: parsedBy(readFilePublished)},
 		"publish.port":     {Example: "30080"},
-		"publish.protocol": yamlfile.Enum(muster.TCP, muster.UDP),
+		"publish.protocol": yamlfile.Enum(model.TCP, model.UDP),
 
 		"checks.name": {Example: "web", NonZero: true},
 		"checks.kind": yamlfile.Enum(
-			muster.HTTPCheck, muster.TCPCheck, muster.ExecCheck, muster.TTLCheck, muster.HealthCheck),
+			model.HTTPCheck, model.TCPCheck, model.ExecCheck, model.TTLCheck, model.HealthCheck),
 		"checks.port":      {Example: "8080"},
 		"checks.status":    {Example: "200"},
 		"checks.interval":  {Example: "10s", NonZero: true},
@@ -146,7 +146,7 @@ func inputFileRules() map[string]yamlfile.Field {
 		"checks.passAfter": {NonZero: true},
 
 		"restart":          {Example: "always", Parse: parsedBy(readFileRestart)},
-		"restart.when":     yamlfile.Enum(muster.RestartAlways, muster.RestartOnFailure, muster.RestartNever),
+		"restart.when":     yamlfile.Enum(model.RestartAlways, model.RestartOnFailure, model.RestartNever),
 		"restart.backoff":  {Example: "1s", NonZero: true},
 		"restart.longest":  {Example: "1m", NonZero: true},
 		"restart.window":   {Example: "10m", NonZero: true},
@@ -163,17 +163,17 @@ func parsedBy[T any](parse func(string) (T, error)) func(string) (any, error) {
 }
 
 // readFileVolume parses the syntax of --volume, with an error that does not repeat the text.
-func readFileVolume(text string) (muster.VolumeMount, error) {
+func readFileVolume(text string) (model.VolumeMount, error) {
 	mounts, err := volumeMounts([]string{text})
 	if err != nil {
-		return muster.VolumeMount{}, errors.New(
+		return model.VolumeMount{}, errors.New(
 			"use NAME:/PATH or /HOST/PATH:/PATH, optionally followed by :ro, such as data:/var/lib/app")
 	}
 	return mounts[0], nil
 }
 
 // readFilePublished parses the syntax of --publish, with an error that does not repeat the text.
-func readFilePublished(text string) (muster.Published, error) {
+func readFilePublished(text string) (model.Published, error) {
 	p, err := readPublished(text)
 	if err != nil || text == "" {
 		return p, errors.New("use a port of the node such as 30080 or 30053/udp, or any for a free one")
@@ -182,17 +182,17 @@ func readFilePublished(text string) (muster.Published, error) {
 }
 
 // readFileRestart parses the short form of a policy: the word of --restart, or Compose's no.
-func readFileRestart(text string) (p muster.RestartPolicy, err error) {
+func readFileRestart(text string) (p model.RestartPolicy, err error) {
 	if strings.EqualFold(text, "no") {
-		text = string(muster.RestartNever)
+		text = string(model.RestartNever)
 	}
-	p.When, err = units.Enum(text, muster.RestartAlways, muster.RestartOnFailure, muster.RestartNever)
+	p.When, err = units.Enum(text, model.RestartAlways, model.RestartOnFailure, model.RestartNever)
 	return p, err
 }
 
 func readFileTTL(text string) (time.Duration, error) {
 	if units.IsNever(text) {
-		return muster.RegistrationTTLForever, nil
+		return model.RegistrationTTLForever, nil
 	}
 	return units.Duration(text)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const registerLong = `Register a process that already runs in an instance as a service. muster checks it,
@@ -39,7 +39,7 @@ func (a *app) serviceRegisterCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) register(ctx context.Context, input muster.RegisterServiceInput, x *exposeFlags) error {
+func (a *app) register(ctx context.Context, input model.RegisterServiceInput, x *exposeFlags) error {
 	api, err := a.connect()
 	if err != nil {
 		return err
@@ -52,14 +52,14 @@ func (a *app) register(ctx context.Context, input muster.RegisterServiceInput, x
 }
 
 // announced merges the file and the flags into the input of the API.
-func (x *exposeFlags) announced(a *app, f *pflag.FlagSet, args []string) (in muster.RegisterServiceInput, err error) {
+func (x *exposeFlags) announced(a *app, f *pflag.FlagSet, args []string) (in model.RegisterServiceInput, err error) {
 	x.origin = inputOrigin{flags: f, name: len(args) > 0}
 	if x.file != "" {
 		if in, x.origin.file, err = readRegisterFile(a.std.In, x.file); err != nil {
 			return in, err
 		}
 	}
-	all := muster.DeployServiceInput{
+	all := model.DeployServiceInput{
 		Name: in.Name, Port: in.Port, Publish: in.Publish, Checks: in.Checks, RegisterWhenStable: in.RegisterWhenStable,
 		StableFor: in.StableFor, RequireReachable: in.RequireReachable, RequestID: in.RequestID,
 	}
@@ -75,7 +75,7 @@ func (x *exposeFlags) announced(a *app, f *pflag.FlagSet, args []string) (in mus
 	if all.InstanceID == nil {
 		return in, usageError("--instance is missing; name the instance in which the process runs")
 	}
-	in = muster.RegisterServiceInput{
+	in = model.RegisterServiceInput{
 		InstanceID: *all.InstanceID, Name: all.Name, Port: all.Port, Publish: all.Publish, Checks: all.Checks,
 		RegisterWhenStable: all.RegisterWhenStable, StableFor: all.StableFor, RequireReachable: all.RequireReachable, RequestID: all.RequestID,
 	}

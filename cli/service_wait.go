@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // serviceGoal is the state to wait for.
@@ -31,28 +31,28 @@ func (g serviceGoal) judge(s *client.Service) verdict {
 		return verdictOf(g == serviceRemoved)
 	}
 	switch s.Status {
-	case muster.ServiceRunning:
-		if g == serviceHealthy && s.Health == muster.HealthOK {
+	case model.ServiceRunning:
+		if g == serviceHealthy && s.Health == model.HealthOK {
 			return reached
 		}
-	case muster.ServiceStopped:
+	case model.ServiceStopped:
 		if g == serviceHealthy { // a command that exited with 0 has succeeded
-			return verdictOf(s.Desired == muster.WantRunning && s.ExitCode != nil && *s.ExitCode == 0)
+			return verdictOf(s.Desired == model.WantRunning && s.ExitCode != nil && *s.ExitCode == 0)
 		}
 		return verdictOf(g == serviceStopped)
-	case muster.ServiceFailed: // a failed service does not run, so a stop has succeeded
+	case model.ServiceFailed: // a failed service does not run, so a stop has succeeded
 		if g != serviceRemoved {
 			return verdictOf(g == serviceStopped)
 		}
-	case muster.ServiceLost:
+	case model.ServiceLost:
 		if g != serviceRemoved {
 			return missed
 		}
-	case muster.ServiceRemoved, muster.ServiceRemoving:
+	case model.ServiceRemoved, model.ServiceRemoving:
 		if g != serviceRemoved {
 			return missed
 		}
-		if s.Status == muster.ServiceRemoved {
+		if s.Status == model.ServiceRemoved {
 			return reached
 		}
 	}
@@ -63,7 +63,7 @@ func (g serviceGoal) judge(s *client.Service) verdict {
 func (g serviceGoal) judgeInstance(i *client.Instance) verdict {
 	if g == serviceHealthy {
 		switch i.Status {
-		case muster.Failed, muster.Stopped, muster.Lost, muster.Terminating, muster.Terminated:
+		case model.Failed, model.Stopped, model.Lost, model.Terminating, model.Terminated:
 			return missed
 		}
 	}
@@ -90,7 +90,7 @@ func (a *app) finishService(ctx context.Context, api *client.Client, s *client.S
 		line := startProgress(ctx, a.std.Err, serviceProgress(s))
 		s, failure = w.await(ctx, api, s, func(s *client.Service) {
 			line.show(serviceProgress(s))
-			if s.Status == muster.ServiceRunning && s.Health == muster.HealthBad {
+			if s.Status == model.ServiceRunning && s.Health == model.HealthBad {
 				line.keep() // this state can last until the timeout, and its cause is at the end of the line
 			}
 		})
@@ -109,7 +109,7 @@ func serviceProgress(s *client.Service) string {
 	if s.Node != nil {
 		text += " on " + string(s.Node.ID)
 	}
-	if s.Status == muster.ServiceRunning {
+	if s.Status == model.ServiceRunning {
 		text += ", " + string(s.Health)
 	}
 	if reason := serviceReason(s); reason != "" {
@@ -140,15 +140,15 @@ func (w *serviceWaiting) await(ctx context.Context, api *client.Client, s *clien
 	watches, ctx := errgroup.WithContext(ctx)
 	watches.Go(func() error { return watch.awaitStart(ctx) })
 	watches.Go(func() error {
-		filter := &muster.ServiceFilter{InstanceID: &s.InstanceID, Name: &s.Name}
+		filter := &model.ServiceFilter{InstanceID: &s.InstanceID, Name: &s.Name}
 		err := api.WatchServices(ctx, filter, client.WatchOptions{}, watch.onService)
 		return pollService(api, s.ID).after(ctx, err, watch.onService)
 	})
 	watches.Go(func() error {
-		filter := &muster.HealthFilter{InstanceID: &s.InstanceID, Kinds: []muster.ChangeKind{muster.KindInstance}}
+		filter := &model.HealthFilter{InstanceID: &s.InstanceID, Kinds: []model.ChangeKind{model.KindInstance}}
 		err := api.WatchHealth(ctx, filter, client.WatchOptions{}, watch.onInstance)
 		err = pollInstance(api, s.InstanceID).after(ctx, err, watch.onInstance)
-		if muster.CodeOf(err) == muster.NotFound { // removed with the service; the other watch reports that
+		if model.CodeOf(err) == model.NotFound { // removed with the service; the other watch reports that
 			return nil
 		}
 		return err
@@ -195,7 +195,7 @@ func (w *serviceWatch) onService(e client.Event) error {
 		if w.start.pending(e.Service, w.outcome) {
 			w.outcome = undecided
 		}
-	case e.Type == muster.EventSynced && (!w.present || e.Left):
+	case e.Type == model.EventSynced && (!w.present || e.Left):
 		w.outcome = w.goal.judge(nil)
 	}
 	return w.decided()

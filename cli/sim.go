@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli/sim"
+	"github.com/muster-cloud/muster/model"
 )
 
 const simLong = `Load-test a server: run many agents in this process, launch instances on them, and
@@ -85,7 +85,7 @@ func (a *app) printResult(w io.Writer, r *sim.Result) {
 	fields(
 		w, a.painter(),
 		"prefix", r.Prefix, "lasted", fmt.Sprintf("%.1fs", r.Seconds),
-		"nodes", byStatus(muster.NodeStatuses(), r.Nodes), "instances", byStatus(muster.InstanceStatuses(), r.Instances),
+		"nodes", byStatus(model.NodeStatuses(), r.Nodes), "instances", byStatus(model.InstanceStatuses(), r.Instances),
 		"terminations", fmt.Sprint(r.Terminations), "errors", fmt.Sprint(r.Errors), "last error", r.LastError,
 	)
 	_, _ = fmt.Fprintln(w)

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // startedAfter is the time that the process of a service without a check must run before --wait counts the service as
@@ -34,7 +34,7 @@ func newStartWatch() startWatch {
 // pending reports whether a service that reached its goal has to run for longer. It starts the timer for a new run, and
 // stops it when the run has ended.
 func (w *startWatch) pending(s *client.Service, outcome verdict) bool {
-	starts := outcome == reached && s.Status == muster.ServiceRunning && len(s.Checks) == 0 && !s.Announced
+	starts := outcome == reached && s.Status == model.ServiceRunning && len(s.Checks) == 0 && !s.Announced
 	same := w.run == s.Generation && w.restart == s.Restarts
 	if w.running && (!starts || !same) {
 		w.timer.Stop()

@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -41,7 +41,7 @@ func handshake(ctx context.Context, address, name string) (known bool, chain []*
 			return false, nil, usageError(
 				"%s does not use TLS; for a muster server on this machine, use http://", address)
 		}
-		return false, nil, muster.Errorf(muster.Unavailable,
+		return false, nil, model.Errorf(model.Unavailable,
 			"cannot reach the server at %s: %w; is it running?", address, err)
 	}
 	defer func() { _ = conn.Close() }()

@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -66,7 +66,7 @@ func (a *app) tokenCreateCommand() *cobra.Command {
 		RunE:    func(c *cobra.Command, _ []string) error { return a.createToken(c.Context(), flags) },
 	}
 	f := c.Flags()
-	f.DurationVar(&flags.ttl, "ttl", muster.DefaultTokenTTL, "time until the token expires")
+	f.DurationVar(&flags.ttl, "ttl", model.DefaultTokenTTL, "time until the token expires")
 	f.IntVar(&flags.uses, "uses", 1, "number of machines that can join with the token")
 	f.StringVar(&flags.role, "role", "", "`ROLE` of the new nodes; if unset, each agent's own setting")
 	f.StringToStringVar(&flags.labels, "label", nil, "initial labels `KEY=VALUE` of the new nodes, separated by commas")
@@ -87,8 +87,8 @@ func (a *app) createToken(ctx context.Context, flags tokenFlags) error {
 		return err
 	}
 	asked, _ := url.Parse(api.URL()) // the client has parsed it
-	made, err := api.CreateJoinToken(ctx, muster.CreateJoinTokenInput{
-		TTL: &flags.ttl, Uses: &flags.uses, Role: muster.NodeRole(strings.ToUpper(flags.role)), Labels: flags.labels,
+	made, err := api.CreateJoinToken(ctx, model.CreateJoinTokenInput{
+		TTL: &flags.ttl, Uses: &flags.uses, Role: model.NodeRole(strings.ToUpper(flags.role)), Labels: flags.labels,
 		Server: flags.server,
 	})
 	if err != nil {
@@ -228,7 +228,7 @@ func (a *app) tokenRevokeCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			revoked, err := api.RevokeJoinToken(c.Context(), muster.TokenID(args[0]))
+			revoked, err := api.RevokeJoinToken(c.Context(), model.TokenID(args[0]))
 			if err != nil {
 				return err
 			}

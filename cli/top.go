@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const topLong = `Show resource usage, highest CPU first. On a terminal, the list is updated until Ctrl-C;
@@ -41,7 +41,7 @@ func (a *app) instanceTopCommand() *cobra.Command {
 		Long:  topLong,
 		Args:  exactly(0, "no arguments"),
 		RunE: func(c *cobra.Command, _ []string) error {
-			filter := &muster.InstanceFilter{NodeID: given(node), Status: []muster.InstanceStatus{muster.Running, muster.Stopping}}
+			filter := &model.InstanceFilter{NodeID: given(node), Status: []model.InstanceStatus{model.Running, model.Stopping}}
 			return a.top(c.Context(), flags, func(ctx context.Context, api *client.Client) (any, func(io.Writer), error) {
 				usages, err := collect(api.InstanceUsages(ctx, filter))
 				slices.SortStableFunc(usages,
@@ -73,7 +73,7 @@ func (a *app) nodeTopCommand() *cobra.Command {
 }
 
 // busy returns the sort key: CPU usage, or -1 if it is unknown.
-func busy(u *muster.Usage) float64 {
+func busy(u *model.Usage) float64 {
 	if u == nil {
 		return -1
 	}
@@ -152,7 +152,7 @@ func (a *app) printNodeUsages(w io.Writer, usages []*client.NodeUsage) {
 }
 
 // usedDisk formats the measured disk usage and the age of the measurement.
-func usedDisk(u *muster.Usage) (disk, measured string) {
+func usedDisk(u *model.Usage) (disk, measured string) {
 	if u == nil || u.DiskMB == nil || u.DiskAt == nil {
 		return "", ""
 	}
@@ -160,7 +160,7 @@ func usedDisk(u *muster.Usage) (disk, measured string) {
 }
 
 // used formats CPU and memory usage; unknown values are empty.
-func used(u *muster.Usage) (cpu, memory, peak string) {
+func used(u *model.Usage) (cpu, memory, peak string) {
 	if u == nil {
 		return "", "", ""
 	}

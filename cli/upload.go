@@ -11,9 +11,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/upload"
+	"github.com/muster-cloud/muster/model"
 )
 
 // maxListedPaths is the number of paths that a message about an upload lists.
@@ -22,21 +22,21 @@ const maxListedPaths = 5
 // pendingUpload returns a deployUrl with which an input can be validated before its files are uploaded. sha256 is the
 // checksum in the input, or empty.
 func pendingUpload(sha256 string) string {
-	if url := muster.UploadURL(strings.ToLower(sha256), "app"); muster.UploadChecksum(url) != "" {
+	if url := model.UploadURL(strings.ToLower(sha256), "app"); model.UploadChecksum(url) != "" {
 		return url
 	}
-	return muster.UploadURL(strings.Repeat("0", 64), "app")
+	return model.UploadURL(strings.Repeat("0", 64), "app")
 }
 
 // upload sends a file, a directory or, for -, standard input to the server, and sets the input's DeployURL.
-func (a *app) upload(ctx context.Context, api *client.Client, from string, in *muster.DeployServiceInput) error {
+func (a *app) upload(ctx context.Context, api *client.Client, from string, in *model.DeployServiceInput) error {
 	source, err := a.openUpload(from, len(in.Command) > 0)
 	if err != nil {
 		return usageError("cannot upload %s: %w", quote(from), err)
 	}
 	defer source.close()
 	name := filepath.Base(from)
-	if source.size < 0 || muster.CheckName("name", name) != nil {
+	if source.size < 0 || model.CheckName("name", name) != nil {
 		name = in.Name
 	}
 	line := startProgress(ctx, a.std.Err, "uploading "+oneLine(from))

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster/internal/buildversion"
+	"github.com/muster-cloud/muster/cli/internal/buildversion"
 )
 
 // packageVersion is the VERSION of `make package`; empty: none was given. The linker sets it, so it cannot be a

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func (a *app) volumeCommand() *cobra.Command {
@@ -94,7 +94,7 @@ func (a *app) volumeAcceptCommand() *cobra.Command {
 				return err
 			}
 			return a.finishVolume(api.AcceptVolume(c.Context(),
-				muster.AcceptVolumeInput{Name: args[0], NodeID: given(node)}))
+				model.AcceptVolumeInput{Name: args[0], NodeID: given(node)}))
 		},
 	}
 	c.Flags().StringVar(&node, "node", "",
@@ -104,7 +104,7 @@ func (a *app) volumeAcceptCommand() *cobra.Command {
 
 // finishVolume prints the result of a change of a volume.
 func (a *app) finishVolume(v *client.Volume, err error) error {
-	if e, ok := errors.AsType[*muster.Error](err); ok {
+	if e, ok := errors.AsType[*model.Error](err); ok {
 		e.Message = strings.Replace(e.Message, "with nodeId", "with --node", 1)
 	}
 	if err != nil {
@@ -146,7 +146,7 @@ func volumeState(v *client.Volume) string {
 	switch {
 	case v.Removing:
 		return "removing"
-	case v.Status == "" || v.Status == muster.VolumePresent: // older servers have no status
+	case v.Status == "" || v.Status == model.VolumePresent: // older servers have no status
 		return "there"
 	}
 	return strings.ToLower(string(v.Status))
@@ -159,8 +159,8 @@ func (a *app) volumeNames(ctx context.Context, _ *cobra.Command, _ string) ([]co
 }
 
 // volumeMounts parses NAME:/path and /host/path:/path, optionally followed by :ro, :rw, :shared or :ro,shared.
-func volumeMounts(list []string) ([]muster.VolumeMount, error) {
-	var mounts []muster.VolumeMount
+func volumeMounts(list []string) ([]model.VolumeMount, error) {
+	var mounts []model.VolumeMount
 	for _, entry := range list {
 		source, rest, _ := strings.Cut(entry, ":")
 		inside, mode, hasMode := strings.Cut(rest, ":")
@@ -173,7 +173,7 @@ func volumeMounts(list []string) ([]muster.VolumeMount, error) {
 				"--volume %s is not NAME:/PATH or /HOST/PATH:/PATH, optionally followed by :ro or :shared",
 				quote(entry))
 		}
-		m := muster.VolumeMount{Path: inside, ReadOnly: mode == "ro", Shared: shared}
+		m := model.VolumeMount{Path: inside, ReadOnly: mode == "ro", Shared: shared}
 		if path.IsAbs(source) {
 			m.HostPath = source
 		} else {
@@ -185,7 +185,7 @@ func volumeMounts(list []string) ([]muster.VolumeMount, error) {
 }
 
 // mountText formats a mount in the syntax of --volume.
-func mountText(m muster.VolumeMount) string {
+func mountText(m model.VolumeMount) string {
 	text := m.Name + m.HostPath + ":" + m.Path
 	switch {
 	case m.ReadOnly && m.Shared:
@@ -198,7 +198,7 @@ func mountText(m muster.VolumeMount) string {
 	return text
 }
 
-func mountTexts(mounts []muster.VolumeMount) string {
+func mountTexts(mounts []model.VolumeMount) string {
 	texts := make([]string, len(mounts))
 	for i, m := range mounts {
 		texts[i] = mountText(m)
@@ -231,7 +231,7 @@ func cleanHostPaths(list []string) ([]string, error) {
 	var paths []string
 	for _, p := range list {
 		p = path.Clean(p)
-		if err := muster.CheckPath("--allow-host-path", p); err != nil {
+		if err := model.CheckPath("--allow-host-path", p); err != nil {
 			return nil, usageError("%w", err)
 		}
 		paths = append(paths, p)

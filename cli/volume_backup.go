@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const aVolume = "the name of a volume"
@@ -64,7 +64,7 @@ The volumes of an app that were backed up together are restored together, except
 --as or --alone.`
 
 func (a *app) volumeRestoreCommand() *cobra.Command {
-	var in muster.RestoreVolumeInput
+	var in model.RestoreVolumeInput
 	var node string
 	var detach bool
 	c := &cobra.Command{
@@ -72,7 +72,7 @@ func (a *app) volumeRestoreCommand() *cobra.Command {
 		Args:    exactly(1, aVolume),
 		Example: "  muster volume restore pgdata\n  muster volume restore pgdata --backup 4f1c9a02 --as pgdata-monday",
 		RunE: func(c *cobra.Command, args []string) error {
-			restore := func(api *client.Client, ctx context.Context, name string) (*muster.VolumeJob, error) {
+			restore := func(api *client.Client, ctx context.Context, name string) (*model.VolumeJob, error) {
 				in.Name, in.NodeID = name, given(node)
 				return api.RestoreVolume(ctx, in)
 			}
@@ -144,10 +144,10 @@ func (a *app) listBackups(ctx context.Context, api *client.Client, name string, 
 		return err
 	}
 	if o == nil && scan {
-		return muster.Errorf(muster.NotFound,
+		return model.Errorf(model.NotFound,
 			"the server's --volume-backup-to has no backup of a volume %s", quote(name))
 	} else if o == nil {
-		return muster.Errorf(muster.NotFound, "the server knows no backup of a volume %s: see muster volume "+
+		return model.Errorf(model.NotFound, "the server knows no backup of a volume %s: see muster volume "+
 			"list-backups, or search the repository with --scan", quote(name))
 	}
 	if scan && len(o.Backups) == 0 {
@@ -179,7 +179,7 @@ func interval(every time.Duration) string {
 }
 
 // printRecords prints one row for each volume, and below them what needs attention.
-func printRecords(w io.Writer, records []*muster.VolumeRecord) {
+func printRecords(w io.Writer, records []*model.VolumeRecord) {
 	t := &table{whole: []int{0, 1, 2, 3, 4}}
 	t.add("VOLUME", "APP", "EVERY", "BACKUPS", "NEWEST", "VERIFIED")
 	for _, o := range records {
@@ -206,7 +206,7 @@ func printRecords(w io.Writer, records []*muster.VolumeRecord) {
 	}
 }
 
-func verificationText(v *muster.Verification) string {
+func verificationText(v *model.Verification) string {
 	switch {
 	case v == nil:
 		return ""
@@ -224,7 +224,7 @@ func restorableText(dataAt *time.Time, took time.Duration, checked bool) string 
 	return text
 }
 
-func keptText(o *muster.VolumeRecord) string {
+func keptText(o *model.VolumeRecord) string {
 	texts := make([]string, len(o.Kept))
 	for k, kept := range o.Kept {
 		texts[k] = kept.Name + " on " + string(kept.Node)

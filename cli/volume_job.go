@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // jobPoll is the interval at which a wait asks for a job.
@@ -26,7 +26,7 @@ func detachFlag(c *cobra.Command, detach *bool) {
 // runJob starts a job for a volume, waits for it unless detach is set, and prints the outcome.
 func (a *app) runJob(
 	ctx context.Context, detach bool,
-	start func(*client.Client, context.Context, string) (*muster.VolumeJob, error), name string,
+	start func(*client.Client, context.Context, string) (*model.VolumeJob, error), name string,
 ) error {
 	api, err := a.connect()
 	if err != nil {
@@ -37,7 +37,7 @@ func (a *app) runJob(
 		return err
 	}
 	if detach {
-		return a.write(inJSON(j), func(w io.Writer) { a.printJobs(w, []*muster.VolumeJob{j}) })
+		return a.write(inJSON(j), func(w io.Writer) { a.printJobs(w, []*model.VolumeJob{j}) })
 	}
 	j, err = a.awaitJob(ctx, api, j)
 	if !j.Ended() {
@@ -47,7 +47,7 @@ func (a *app) runJob(
 }
 
 // awaitJob prints each step of a job, and returns its last known state. It returns a *waitError if the job fails.
-func (a *app) awaitJob(ctx context.Context, api *client.Client, j *muster.VolumeJob) (*muster.VolumeJob, error) {
+func (a *app) awaitJob(ctx context.Context, api *client.Client, j *model.VolumeJob) (*model.VolumeJob, error) {
 	for last := ""; !j.Ended(); {
 		if j.StatusReason != last {
 			a.say("%s on %s: %s", j.ID, j.Node, oneLine(j.StatusReason))
@@ -61,27 +61,27 @@ func (a *app) awaitJob(ctx context.Context, api *client.Client, j *muster.Volume
 		}
 		if next, err := api.VolumeJob(ctx, j.ID); err == nil {
 			j = next
-		} else if muster.CodeOf(err) != muster.Unavailable && ctx.Err() == nil {
+		} else if model.CodeOf(err) != model.Unavailable && ctx.Err() == nil {
 			return j, err
 		}
 	}
-	if j.Status == muster.JobFailed {
+	if j.Status == model.JobFailed {
 		return j, &waitError{fmt.Sprintf("%s has failed: %s", j.ID, j.StatusReason)}
 	}
 	return j, nil
 }
 
 // printOutcome prints what a job has achieved for each volume.
-func printOutcome(ctx context.Context, w io.Writer, api *client.Client, j *muster.VolumeJob) {
+func printOutcome(ctx context.Context, w io.Writer, api *client.Client, j *model.VolumeJob) {
 	for _, o := range j.Volumes {
 		switch {
-		case j.Kind == muster.BackupJob && o.Backup != "":
+		case j.Kind == model.BackupJob && o.Backup != "":
 			_, _ = fmt.Fprintf(w, "%s: backup %s, as of %s%s\n", o.Name, o.Backup, moment(o.DataAt), pauseText(j))
-		case j.Status != muster.JobSucceeded:
-		case j.Kind == muster.VerifyJob:
+		case j.Status != model.JobSucceeded:
+		case j.Kind == model.VerifyJob:
 			took := j.EndedAt.Sub(*j.StartedAt)
 			_, _ = fmt.Fprintf(w, "%s: %s\n", o.Name, restorableText(o.DataAt, took, j.AppID != ""))
-		case j.Kind == muster.RestoreJob:
+		case j.Kind == model.RestoreJob:
 			_, _ = fmt.Fprintf(w, "%s: restored on %s from backup %s; the data is as of %s, %s ago\n",
 				o.As, j.Node, o.Backup, moment(o.DataAt), ago(time.Now(), *o.DataAt))
 			printKept(ctx, w, api, o)
@@ -89,7 +89,7 @@ func printOutcome(ctx context.Context, w io.Writer, api *client.Client, j *muste
 	}
 }
 
-func pauseText(j *muster.VolumeJob) string {
+func pauseText(j *model.VolumeJob) string {
 	if j.Paused == 0 {
 		return ""
 	}
@@ -101,7 +101,7 @@ func pauseText(j *muster.VolumeJob) string {
 }
 
 // printKept names the volumes that a restore has replaced.
-func printKept(ctx context.Context, w io.Writer, api *client.Client, o muster.JobVolume) {
+func printKept(ctx context.Context, w io.Writer, api *client.Client, o model.JobVolume) {
 	record, _ := api.VolumeRecord(ctx, o.As) // list-backups names them too
 	if record == nil {
 		return
@@ -140,7 +140,7 @@ func (a *app) volumeCancelCommand() *cobra.Command {
 	}
 }
 
-func (a *app) printJobs(w io.Writer, jobs []*muster.VolumeJob) {
+func (a *app) printJobs(w io.Writer, jobs []*model.VolumeJob) {
 	t := &table{paint: a.painter(), whole: []int{0, 1, 2}}
 	t.add("ID", "KIND", "STATUS", "NODE", "VOLUMES", "AGE", "REASON")
 	for _, j := range jobs {

@@ -7,12 +7,12 @@ import (
 	"io"
 	"strings"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // printWarnings prints warnings on standard error.
-func (a *app) printWarnings(warnings []muster.Warning) {
+func (a *app) printWarnings(warnings []model.Warning) {
 	for _, w := range warnings {
 		a.say("warning: %s", oneLine(w.Message))
 		_, _ = fmt.Fprintf(a.std.Err, "  to avoid that, %s\n  if it is intended, %s\n",
@@ -21,7 +21,7 @@ func (a *app) printWarnings(warnings []muster.Warning) {
 }
 
 // printPlannedVolumes prints a table with the volume of each path.
-func printPlannedVolumes(w io.Writer, volumes []muster.PlannedVolume) {
+func printPlannedVolumes(w io.Writer, volumes []model.PlannedVolume) {
 	t := &table{whole: []int{0, 1, 2, 3}}
 	t.add("REPLICA", "PATH", "VOLUME", "DATA")
 	for _, o := range volumes {
@@ -30,13 +30,13 @@ func printPlannedVolumes(w io.Writer, volumes []muster.PlannedVolume) {
 	t.print(w)
 }
 
-func volumeUseText(o muster.PlannedVolume) string {
+func volumeUseText(o model.PlannedVolume) string {
 	switch {
-	case o.Use == muster.UseNew:
+	case o.Use == model.UseNew:
 		return "new and empty"
-	case o.Use == muster.UseTemporary:
+	case o.Use == model.UseTemporary:
 		return "temporary, deleted with each replica"
-	case o.Use == muster.UseShared:
+	case o.Use == model.UseShared:
 		return "shared with " + cmp.Or(strings.Join(o.SharedWith, ", "), "all replicas")
 	}
 	return strings.ReplaceAll(strings.ToLower(string(o.Use)), "_", " ")
@@ -55,7 +55,7 @@ func (a *app) printVolumeOutcome(d *client.Deployment) {
 
 // warnOfInstance prints the warnings about the volumes of a new instance.
 func (a *app) warnOfInstance(
-	ctx context.Context, api *client.Client, id muster.InstanceID, mounts []muster.VolumeMount,
+	ctx context.Context, api *client.Client, id model.InstanceID, mounts []model.VolumeMount,
 ) {
 	if len(mounts) > 0 {
 		warnings, _ := api.InstanceWarnings(ctx, id) // the launch has succeeded in any case

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // goal is the state to wait for.
@@ -38,19 +38,19 @@ func (g goal) judge(i *client.Instance) verdict {
 		return verdictOf(g == terminated)
 	}
 	switch i.Status {
-	case muster.InstanceStatus(g):
+	case model.InstanceStatus(g):
 		return reached
-	case muster.Stopped:
+	case model.Stopped:
 		// A command that exited with 0 has succeeded, even if its run was never observed.
-		if g == running && i.Desired == muster.WantRunning {
+		if g == running && i.Desired == model.WantRunning {
 			return verdictOf(i.ExitCode != nil && *i.ExitCode == 0)
 		}
-	case muster.Failed: // a failed instance does not run, so a stop has succeeded
+	case model.Failed: // a failed instance does not run, so a stop has succeeded
 		if g != terminated {
 			return verdictOf(g == stopped)
 		}
-	case muster.Terminated, muster.Terminating, muster.Lost:
-		if g != terminated || i.Status == muster.Lost {
+	case model.Terminated, model.Terminating, model.Lost:
+		if g != terminated || i.Status == model.Lost {
 			return missed
 		}
 	}
@@ -117,7 +117,7 @@ func await(ctx context.Context, api *client.Client, i *client.Instance, w *waiti
 			i, present = e.Instance, true
 			show(i)
 			outcome = w.goal.judge(i)
-		case e.Type == muster.EventSynced && (!present || e.Left):
+		case e.Type == model.EventSynced && (!present || e.Left):
 			outcome = w.goal.judge(nil)
 		}
 		if outcome != undecided {
@@ -125,7 +125,7 @@ func await(ctx context.Context, api *client.Client, i *client.Instance, w *waiti
 		}
 		return nil
 	}
-	err := api.WatchHealth(ctx, &muster.HealthFilter{InstanceID: &i.ID}, client.WatchOptions{}, each)
+	err := api.WatchHealth(ctx, &model.HealthFilter{InstanceID: &i.ID}, client.WatchOptions{}, each)
 	err = pollInstance(api, i.ID).after(ctx, err, each)
 	switch {
 	case outcome == reached:

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const watchLong = `Follow the health of nodes, instances and services. First, the current state is printed,
@@ -59,12 +59,12 @@ func (a *app) watchCommand() *cobra.Command {
 }
 
 // filter returns the flags as a filter of the API.
-func (f *watchFlags) filter() (*muster.HealthFilter, error) {
-	filter := &muster.HealthFilter{NodeID: given(f.node)}
+func (f *watchFlags) filter() (*model.HealthFilter, error) {
+	filter := &model.HealthFilter{NodeID: given(f.node)}
 	for _, word := range f.kinds {
-		kind := muster.ChangeKind(strings.ToUpper(word))
+		kind := model.ChangeKind(strings.ToUpper(word))
 		switch kind {
-		case muster.KindNode, muster.KindInstance, muster.KindService, muster.KindCluster, muster.KindApp:
+		case model.KindNode, model.KindInstance, model.KindService, model.KindCluster, model.KindApp:
 			filter.Kinds = append(filter.Kinds, kind)
 		default:
 			return nil, usageError(
@@ -72,17 +72,17 @@ func (f *watchFlags) filter() (*muster.HealthFilter, error) {
 		}
 	}
 	if f.instance != "" {
-		id := muster.InstanceID(f.instance)
+		id := model.InstanceID(f.instance)
 		filter.InstanceID = &id
 	}
 	if f.service != "" {
-		filter.ServiceID = new(muster.ServiceID(f.service))
+		filter.ServiceID = new(model.ServiceID(f.service))
 	}
 	return filter, nil
 }
 
 // watch prints events until ctx ends, then the cursor.
-func (a *app) watch(ctx context.Context, filter *muster.HealthFilter, o client.WatchOptions) error {
+func (a *app) watch(ctx context.Context, filter *model.HealthFilter, o client.WatchOptions) error {
 	api, err := a.connect()
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ func (a *app) printEvents(ctx context.Context, o client.WatchOptions, printEvent
 			}
 			return printEvent(e)
 		})
-		if began && muster.CodeOf(err) == muster.Compacted {
+		if began && model.CodeOf(err) == model.Compacted {
 			a.say(beginsAgain)
 			if a.format != formatTable {
 				if err := printEvent(client.Event{Type: client.EventRestart}); err != nil {
@@ -131,7 +131,7 @@ func (a *app) printEvents(ctx context.Context, o client.WatchOptions, printEvent
 func (a *app) reportConnection(o *client.WatchOptions) {
 	lost := false
 	o.OnDisconnect = func(err error, pause time.Duration) {
-		if muster.CodeOf(err) == muster.Compacted {
+		if model.CodeOf(err) == model.Compacted {
 			a.say(beginsAgain)
 			return
 		}
@@ -162,10 +162,10 @@ func (a *app) printEvent(e client.Event) error {
 
 // printEventLine prints an event as one line. Events that only advance the cursor are left out.
 func (a *app) printEventLine(e client.Event) error {
-	if e.Type == muster.EventProgress {
+	if e.Type == model.EventProgress {
 		return nil
 	}
-	if e.Type == muster.EventSynced {
+	if e.Type == model.EventSynced {
 		a.say("up to date at revision %d; following", e.Revision)
 		return nil
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 const whyLong = `Explain the status of an instance, a service, a node or an app, and what to do about it:
@@ -32,11 +32,11 @@ type answer struct {
 	Kind     string          `json:"kind"` // instance, service, node, app, image or cluster
 	Well     bool            `json:"well"` // no problem was found
 	State    string          `json:"state,omitempty"`
-	Severity muster.Severity `json:"severity,omitempty"`
+	Severity model.Severity  `json:"severity,omitempty"`
 	Summary  string          `json:"summary"`
 	Because  []string        `json:"because"`
 	Advice   []string        `json:"advice"`
-	Remedies []muster.Remedy `json:"remedies,omitempty"`
+	Remedies []model.Remedy  `json:"remedies,omitempty"`
 	Cause    *client.Change  `json:"cause,omitempty"`
 	Changes  []client.Change `json:"changes"` // newest first
 
@@ -63,8 +63,8 @@ func (a *app) whyCommand() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			id := ""
 			if len(args) > 0 {
-				if id = args[0]; muster.CheckID("id", id) != nil {
-					return muster.CheckID("id", id)
+				if id = args[0]; model.CheckID("id", id) != nil {
+					return model.CheckID("id", id)
 				}
 			}
 			api, err := a.connect()
@@ -83,7 +83,7 @@ func (a *app) whyCommand() *cobra.Command {
 // why explains the object with this id or name, or the cluster if id is empty.
 func why(ctx context.Context, api *client.Client, id string) (*answer, error) {
 	said, err := api.Why(ctx, id, whyChanges)
-	if muster.CodeOf(err) == muster.NotFound {
+	if model.CodeOf(err) == model.NotFound {
 		w := &answer{ID: id, Because: []string{}, Advice: []string{}, Changes: []client.Change{}}
 		return w, w.gone(ctx, api, neverThere(id))
 	}
@@ -117,11 +117,11 @@ func answerOf(e *client.Explanation) *answer {
 func neverThere(id string) error {
 	switch {
 	case isService(id):
-		return muster.Errorf(muster.NotFound, "there is no service %q: see muster service list", id)
+		return model.Errorf(model.NotFound, "there is no service %q: see muster service list", id)
 	case isInstance(id):
-		return muster.Errorf(muster.NotFound, "there is no instance %q: see muster instance list", id)
+		return model.Errorf(model.NotFound, "there is no instance %q: see muster instance list", id)
 	}
-	return muster.Errorf(muster.NotFound, "there is no service, instance or node %s: see muster service list, "+
+	return model.Errorf(model.NotFound, "there is no service, instance or node %s: see muster service list, "+
 		"muster instance list and muster node list", quote(id))
 }
 
@@ -133,7 +133,7 @@ func isInstance(id string) bool {
 
 // gone explains an object that no longer exists from the change log. If the log has no changes, it returns missing.
 func (w *answer) gone(ctx context.Context, api *client.Client, missing error) error {
-	in := client.ChangesInput{ObjectID: w.ID, First: muster.MaxPage}
+	in := client.ChangesInput{ObjectID: w.ID, First: model.MaxPage}
 	for {
 		page, err := api.Changes(ctx, in)
 		if err != nil {
@@ -168,7 +168,7 @@ func (w *answer) gone(ctx context.Context, api *client.Client, missing error) er
 
 // failed reports whether a status is a failure that no user requested.
 func failed(status string) bool {
-	return slices.Contains([]string{string(muster.Failed), string(muster.Lost), string(muster.ServiceRestarting), string(muster.Unhealthy)}, status)
+	return slices.Contains([]string{string(model.Failed), string(model.Lost), string(model.ServiceRestarting), string(model.Unhealthy)}, status)
 }
 
 func (a *app) printAnswer(w io.Writer, said *answer) {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Registration is the response to a registered agent: its node, the server, and which of the reported machines are
@@ -18,7 +18,7 @@ type Registration = operations.Registration
 // The agent's calls are not retried here. The agent's loops retry them with current data.
 
 // RegisterNode registers a node with its complete inventory.
-func (c *Client) RegisterNode(ctx context.Context, input muster.RegisterNodeInput) (*Registration, error) {
+func (c *Client) RegisterNode(ctx context.Context, input model.RegisterNodeInput) (*Registration, error) {
 	c.advertising(input.Features)
 	registration, err := c.registerNode(ctx, input)
 	if input.VolumeDirectories != nil && lacksField(err) {
@@ -36,7 +36,7 @@ func (c *Client) RegisterNode(ctx context.Context, input muster.RegisterNodeInpu
 	return registration, err
 }
 
-func (c *Client) registerNode(ctx context.Context, input muster.RegisterNodeInput) (*Registration, error) {
+func (c *Client) registerNode(ctx context.Context, input model.RegisterNodeInput) (*Registration, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Registration, error) {
 		answer, err := operations.RegisterNode(ctx, api, input)
 		if err != nil {
@@ -48,7 +48,7 @@ func (c *Client) registerNode(ctx context.Context, input muster.RegisterNodeInpu
 
 // Heartbeat reports that a node is alive. UNKNOWN_NODE means that the node has to register again. Older servers that do
 // not support conditions of nodes get the heartbeat without them.
-func (c *Client) Heartbeat(ctx context.Context, input muster.HeartbeatInput) (*muster.Beat, error) {
+func (c *Client) Heartbeat(ctx context.Context, input model.HeartbeatInput) (*model.Beat, error) {
 	if socket, open := c.beatSockets.Load(input.UID); open && !input.Stopping {
 		if beat := socket.(*beatSocket).heartbeat(ctx, input); beat != nil {
 			return beat, nil
@@ -72,12 +72,12 @@ func (c *Client) advertising(features []string) {
 
 // lacksField reports whether an older server refused an input because of an unknown field.
 func lacksField(err error) bool {
-	return muster.CodeOf(err) == muster.Invalid && strings.Contains(err.Error(), "unknown field")
+	return model.CodeOf(err) == model.Invalid && strings.Contains(err.Error(), "unknown field")
 }
 
 // withoutNewFields returns reports without the fields that older servers refuse: names, capabilities, and records of
 // services.
-func withoutNewFields(reports []muster.InstanceReportInput) []muster.InstanceReportInput {
+func withoutNewFields(reports []model.InstanceReportInput) []model.InstanceReportInput {
 	out := slices.Clone(reports)
 	for i := range out {
 		out[i].Name, out[i].CapabilityMask, out[i].AddedCapabilities = "", "", nil
@@ -90,7 +90,7 @@ func withoutNewFields(reports []muster.InstanceReportInput) []muster.InstanceRep
 }
 
 // withoutVolumeIDs returns results whose backups do not name their volume's id, which older servers refuse.
-func withoutVolumeIDs(results []muster.VolumeTaskResult) []muster.VolumeTaskResult {
+func withoutVolumeIDs(results []model.VolumeTaskResult) []model.VolumeTaskResult {
 	out := slices.Clone(results)
 	for i := range out {
 		out[i].Volumes = slices.Clone(out[i].Volumes)
@@ -105,8 +105,8 @@ func withoutVolumeIDs(results []muster.VolumeTaskResult) []muster.VolumeTaskResu
 	return out
 }
 
-func (c *Client) heartbeat(ctx context.Context, input muster.HeartbeatInput) (*muster.Beat, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*muster.Beat, error) {
+func (c *Client) heartbeat(ctx context.Context, input model.HeartbeatInput) (*model.Beat, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*model.Beat, error) {
 		answer, err := operations.Heartbeat(ctx, api, input)
 		if err != nil {
 			return nil, err
@@ -116,8 +116,8 @@ func (c *Client) heartbeat(ctx context.Context, input muster.HeartbeatInput) (*m
 }
 
 // Assignments returns everything that the node should run.
-func (c *Client) Assignments(ctx context.Context, uid muster.NodeUID, incarnation int64) (*muster.Assignments, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*muster.Assignments, error) {
+func (c *Client) Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*model.Assignments, error) {
 		answer, err := operations.ReadAssignments(ctx, api, string(uid), incarnation)
 		if err != nil {
 			return nil, err
@@ -126,8 +126,8 @@ func (c *Client) Assignments(ctx context.Context, uid muster.NodeUID, incarnatio
 	})
 }
 
-func (c *Client) Peers(ctx context.Context, uid muster.NodeUID, incarnation int64) (*muster.Peers, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*muster.Peers, error) {
+func (c *Client) Peers(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Peers, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*model.Peers, error) {
 		answer, err := operations.ReadPeers(ctx, api, string(uid), incarnation)
 		if err != nil {
 			return nil, err
@@ -138,29 +138,29 @@ func (c *Client) Peers(ctx context.Context, uid muster.NodeUID, incarnation int6
 
 // PeerChanges returns how the peers of a node have changed since an earlier tag, and all peers from a server that does
 // not know changes.
-func (c *Client) PeerChanges(ctx context.Context, uid muster.NodeUID, incarnation int64, since string) (*muster.PeerChanges, error) {
-	changes, err := once(ctx, c, func(ctx context.Context, api graphql.Client) (*muster.PeerChanges, error) {
+func (c *Client) PeerChanges(ctx context.Context, uid model.NodeUID, incarnation int64, since string) (*model.PeerChanges, error) {
+	changes, err := once(ctx, c, func(ctx context.Context, api graphql.Client) (*model.PeerChanges, error) {
 		answer, err := operations.ReadPeerChanges(ctx, api, string(uid), incarnation, since)
 		if err != nil {
 			return nil, err
 		}
 		return answer.PeerChanges, nil
 	})
-	if muster.CodeOf(err) != muster.Invalid || !strings.Contains(err.Error(), `"peerChanges"`) {
+	if model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), `"peerChanges"`) {
 		return changes, err
 	}
 	all, err := c.Peers(ctx, uid, incarnation)
 	if err != nil {
 		return nil, err
 	}
-	return &muster.PeerChanges{Tag: all.Tag, Network: all.Network, Subnet: all.Subnet, Complete: true, Nodes: all.Nodes}, nil
+	return &model.PeerChanges{Tag: all.Tag, Network: all.Network, Subnet: all.Subnet, Complete: true, Nodes: all.Nodes}, nil
 }
 
 // ReportInstances reports the complete inventory of a node. It returns the reported machines that the server has
 // recorded as terminated.
-func (c *Client) ReportInstances(ctx context.Context, input muster.ReportInstancesInput) (remove []string, err error) {
+func (c *Client) ReportInstances(ctx context.Context, input model.ReportInstancesInput) (remove []string, err error) {
 	if input.Instances == nil {
-		input.Instances = []muster.InstanceReportInput{} // the schema does not accept null
+		input.Instances = []model.InstanceReportInput{} // the schema does not accept null
 	}
 	c.advertising(input.Features)
 	remove, err = c.reportInstances(ctx, input)
@@ -180,7 +180,7 @@ func (c *Client) ReportInstances(ctx context.Context, input muster.ReportInstanc
 	return remove, err
 }
 
-func (c *Client) reportInstances(ctx context.Context, input muster.ReportInstancesInput) (remove []string, err error) {
+func (c *Client) reportInstances(ctx context.Context, input model.ReportInstancesInput) (remove []string, err error) {
 	answer, err := once(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.ReportAnswer, error) {
 		answer, err := operations.ReportInstances(ctx, api, input)
 		if err != nil {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for apps.
@@ -23,17 +23,17 @@ type (
 type Deployment struct {
 	App *App `json:"app"`
 	// Release is to be rolled out. It may run already.
-	Release *Release             `json:"release"`
-	Changes []muster.FieldChange `json:"changes"`
+	Release *Release            `json:"release"`
+	Changes []model.FieldChange `json:"changes"`
 	// Volumes and Warnings are empty for a restart, for a repeated request, and from an older server.
-	Volumes  []muster.PlannedVolume `json:"volumes,omitempty"`
-	Warnings []muster.Warning       `json:"warnings,omitempty"`
+	Volumes  []model.PlannedVolume `json:"volumes,omitempty"`
+	Warnings []model.Warning       `json:"warnings,omitempty"`
 }
 
-func noApp(id muster.AppID) error { return missing("there is no app %q: see the list of apps", id) }
+func noApp(id model.AppID) error { return missing("there is no app %q: see the list of apps", id) }
 
 // App returns an app by id, by name in the default project, or as PROJECT/NAME. NOT_FOUND: there is none.
-func (c *Client) App(ctx context.Context, id muster.AppID) (*App, error) {
+func (c *Client) App(ctx context.Context, id model.AppID) (*App, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
 		answer, err := operations.AppByID(ctx, api, string(id))
 		if err == nil && answer.App == nil {
@@ -47,8 +47,8 @@ func (c *Client) App(ctx context.Context, id muster.AppID) (*App, error) {
 }
 
 // AllApps iterates over the matching apps, oldest first. It ends after the first error.
-func (c *Client) AllApps(ctx context.Context, filter *muster.AppFilter) iter.Seq2[*App, error] {
-	return all(func(page muster.PageInput) ([]*App, PageInfo, error) {
+func (c *Client) AllApps(ctx context.Context, filter *model.AppFilter) iter.Seq2[*App, error] {
+	return all(func(page model.PageInput) ([]*App, PageInfo, error) {
 		answer, err := repeat(ctx, c,
 			func(ctx context.Context, api graphql.Client) (*operations.ListAppsResponse, error) {
 				return operations.ListApps(ctx, api, filter, page.First, page.After)
@@ -65,7 +65,7 @@ func (c *Client) AllApps(ctx context.Context, filter *muster.AppFilter) iter.Seq
 }
 
 // AppReleases returns the retained releases of an app, newest first.
-func (c *Client) AppReleases(ctx context.Context, id muster.AppID) ([]*Release, error) {
+func (c *Client) AppReleases(ctx context.Context, id model.AppID) ([]*Release, error) {
 	answer, err := repeat(ctx, c,
 		func(ctx context.Context, api graphql.Client) (*operations.AppReleasesResponse, error) {
 			return operations.AppReleases(ctx, api, string(id))
@@ -80,7 +80,7 @@ func (c *Client) AppReleases(ctx context.Context, id muster.AppID) ([]*Release, 
 }
 
 // AppServices returns the services of an app's replicas, in order of their numbers.
-func (c *Client) AppServices(ctx context.Context, id muster.AppID) ([]*Service, error) {
+func (c *Client) AppServices(ctx context.Context, id model.AppID) ([]*Service, error) {
 	answer, err := repeat(ctx, c,
 		func(ctx context.Context, api graphql.Client) (*operations.AppServicesResponse, error) {
 			return operations.AppServices(ctx, api, string(id))
@@ -96,14 +96,14 @@ func (c *Client) AppServices(ctx context.Context, id muster.AppID) ([]*Service, 
 
 // WatchApps watches apps; see WatchHealth.
 func (c *Client) WatchApps(
-	ctx context.Context, filter *muster.AppFilter, o WatchOptions, each func(Event) error,
+	ctx context.Context, filter *model.AppFilter, o WatchOptions, each func(Event) error,
 ) error {
 	return c.watch(ctx, subscription{"WatchApps", operations.WatchApps_Operation, given(filter)}, o, each)
 }
 
 // PlanApp returns what DeployApp would do.
-func (c *Client) PlanApp(ctx context.Context, input muster.DeployAppInput) (*muster.AppPlan, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*muster.AppPlan, error) {
+func (c *Client) PlanApp(ctx context.Context, input model.DeployAppInput) (*model.AppPlan, error) {
+	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*model.AppPlan, error) {
 		answer, err := operations.PlanApp(ctx, api, input)
 		if err != nil {
 			return nil, err
@@ -114,7 +114,7 @@ func (c *Client) PlanApp(ctx context.Context, input muster.DeployAppInput) (*mus
 
 // DeployApp creates an app or changes it, and returns while its release is rolled out. If input has no RequestID, the
 // client sets one, so that the call can be retried safely while the server is UNAVAILABLE.
-func (c *Client) DeployApp(ctx context.Context, input muster.DeployAppInput) (*Deployment, error) {
+func (c *Client) DeployApp(ctx context.Context, input model.DeployAppInput) (*Deployment, error) {
 	if input.RequestID == "" {
 		input.RequestID = rand.Text()
 	}
@@ -129,7 +129,7 @@ func (c *Client) DeployApp(ctx context.Context, input muster.DeployAppInput) (*D
 }
 
 // ScaleApp sets the number of replicas.
-func (c *Client) ScaleApp(ctx context.Context, input muster.ScaleAppInput) (*App, error) {
+func (c *Client) ScaleApp(ctx context.Context, input model.ScaleAppInput) (*App, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
 		answer, err := operations.ScaleApp(ctx, api, input)
 		if err != nil || answer.ScaleApp == nil {
@@ -141,7 +141,7 @@ func (c *Client) ScaleApp(ctx context.Context, input muster.ScaleAppInput) (*App
 
 // ScaleAppWithWarnings is ScaleApp that also returns the volumes of the replicas, and the warnings about them. The
 // result has no release and no changes.
-func (c *Client) ScaleAppWithWarnings(ctx context.Context, input muster.ScaleAppInput) (*Deployment, error) {
+func (c *Client) ScaleAppWithWarnings(ctx context.Context, input model.ScaleAppInput) (*Deployment, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Deployment, error) {
 		answer, err := operations.ScaleAppWithWarnings(ctx, api, input)
 		if err != nil || answer.ScaleApp == nil {
@@ -153,7 +153,7 @@ func (c *Client) ScaleAppWithWarnings(ctx context.Context, input muster.ScaleApp
 }
 
 // RollbackApp rolls an earlier release out again. For retries, see DeployApp.
-func (c *Client) RollbackApp(ctx context.Context, input muster.RollbackAppInput) (*Deployment, error) {
+func (c *Client) RollbackApp(ctx context.Context, input model.RollbackAppInput) (*Deployment, error) {
 	if input.RequestID == "" {
 		input.RequestID = rand.Text()
 	}
@@ -168,7 +168,7 @@ func (c *Client) RollbackApp(ctx context.Context, input muster.RollbackAppInput)
 }
 
 // RestartApp replaces all replicas of an app. For retries, see DeployApp.
-func (c *Client) RestartApp(ctx context.Context, input muster.RestartAppInput) (*Deployment, error) {
+func (c *Client) RestartApp(ctx context.Context, input model.RestartAppInput) (*Deployment, error) {
 	if input.RequestID == "" {
 		input.RequestID = rand.Text()
 	}
@@ -183,7 +183,7 @@ func (c *Client) RestartApp(ctx context.Context, input muster.RestartAppInput) (
 }
 
 // StopApp removes all replicas. The app keeps its settings, releases and volumes.
-func (c *Client) StopApp(ctx context.Context, id muster.AppID) (*App, error) {
+func (c *Client) StopApp(ctx context.Context, id model.AppID) (*App, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
 		answer, err := operations.StopApp(ctx, api, string(id))
 		if err != nil || answer.StopApp == nil {
@@ -194,7 +194,7 @@ func (c *Client) StopApp(ctx context.Context, id muster.AppID) (*App, error) {
 }
 
 // StartApp starts the replicas of a stopped app.
-func (c *Client) StartApp(ctx context.Context, id muster.AppID) (*App, error) {
+func (c *Client) StartApp(ctx context.Context, id model.AppID) (*App, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
 		answer, err := operations.StartApp(ctx, api, string(id))
 		if err != nil || answer.StartApp == nil {
@@ -205,7 +205,7 @@ func (c *Client) StartApp(ctx context.Context, id muster.AppID) (*App, error) {
 }
 
 // RemoveApp removes all replicas, and then the app.
-func (c *Client) RemoveApp(ctx context.Context, id muster.AppID) (*App, error) {
+func (c *Client) RemoveApp(ctx context.Context, id model.AppID) (*App, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
 		answer, err := operations.RemoveApp(ctx, api, string(id))
 		if err != nil || answer.RemoveApp == nil {
@@ -216,7 +216,7 @@ func (c *Client) RemoveApp(ctx context.Context, id muster.AppID) (*App, error) {
 }
 
 // PauseRollout keeps a rollout from replacing further replicas.
-func (c *Client) PauseRollout(ctx context.Context, id muster.AppID) (*App, error) {
+func (c *Client) PauseRollout(ctx context.Context, id model.AppID) (*App, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
 		answer, err := operations.PauseRollout(ctx, api, string(id))
 		if err != nil || answer.PauseRollout == nil {
@@ -227,7 +227,7 @@ func (c *Client) PauseRollout(ctx context.Context, id muster.AppID) (*App, error
 }
 
 // ResumeRollout continues a paused rollout.
-func (c *Client) ResumeRollout(ctx context.Context, id muster.AppID) (*App, error) {
+func (c *Client) ResumeRollout(ctx context.Context, id model.AppID) (*App, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
 		answer, err := operations.ResumeRollout(ctx, api, string(id))
 		if err != nil || answer.ResumeRollout == nil {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for the audit.
@@ -18,7 +18,7 @@ type (
 )
 
 // AuditLog returns a page of audit entries, newest first. A nil filter matches all.
-func (c *Client) AuditLog(ctx context.Context, filter *muster.AuditFilter, page muster.PageInput) (*AuditConnection, error) {
+func (c *Client) AuditLog(ctx context.Context, filter *model.AuditFilter, page model.PageInput) (*AuditConnection, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*AuditConnection, error) {
 		answer, err := operations.ListAudit(ctx, api, filter, page.First, page.After)
 		if err != nil {
@@ -29,8 +29,8 @@ func (c *Client) AuditLog(ctx context.Context, filter *muster.AuditFilter, page 
 }
 
 // AllAudit iterates over the matching audit entries, newest first. It ends after the first error.
-func (c *Client) AllAudit(ctx context.Context, filter *muster.AuditFilter) iter.Seq2[*AuditEntry, error] {
-	return all(func(page muster.PageInput) ([]*AuditEntry, PageInfo, error) {
+func (c *Client) AllAudit(ctx context.Context, filter *model.AuditFilter) iter.Seq2[*AuditEntry, error] {
+	return all(func(page model.PageInput) ([]*AuditEntry, PageInfo, error) {
 		answer, err := c.AuditLog(ctx, filter, page)
 		if err != nil {
 			return nil, PageInfo{}, err

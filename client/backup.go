@@ -10,12 +10,12 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // LastBackup returns the last completed backup, or nil if there is none. Older servers return an error.
-func (c *Client) LastBackup(ctx context.Context) (*muster.Backup, error) {
+func (c *Client) LastBackup(ctx context.Context) (*model.Backup, error) {
 	answer, err := repeat(ctx, c, operations.ReadLastBackup)
 	if err != nil || answer.ClusterHealth == nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (c *Client) OpenBackup(ctx context.Context, images bool) (io.ReadCloser, er
 	}
 	response, err := c.send(request)
 	if refused, ok := errors.AsType[*graphql.HTTPError](err); ok && refused.StatusCode == http.StatusNotFound {
-		return nil, muster.Errorf(muster.Conflict,
+		return nil, model.Errorf(model.Conflict,
 			"the server is too old to make backups: upgrade it, or stop it and copy its data directory; "+
 				"if a proxy is in front of it, check that it forwards /backup")
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/Khan/genqlient/graphql"
 	"github.com/cenkalti/backoff/v5"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -113,7 +113,7 @@ func parseURL(text string) (*url.URL, error) {
 		}
 	}
 	if err != nil || endpoint.Host == "" || (endpoint.Scheme != "http" && endpoint.Scheme != "https") {
-		return nil, muster.InvalidField("url",
+		return nil, model.InvalidField("url",
 			"%q is not the address of a server: use one such as %s", text, DefaultURL)
 	}
 	if endpoint.Path == "" || endpoint.Path == "/" {
@@ -174,7 +174,7 @@ func (d doer) Do(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusOK {
-		d.c.learn(strings.Split(resp.Header.Get(muster.ServersHeader), ","))
+		d.c.learn(strings.Split(resp.Header.Get(model.ServersHeader), ","))
 	}
 	resp.Body = http.MaxBytesReader(nil, resp.Body, maxAnswer)
 	return resp, nil
@@ -192,7 +192,7 @@ func once[T any](ctx context.Context, c *Client, do call[T]) (*T, error) {
 		return nil, c.fromCall(err)
 	}
 	if answer == nil {
-		return nil, &muster.Error{Code: muster.Internal, Message: fmt.Sprintf("%s answered without what was asked for: see its log", c.address())}
+		return nil, &model.Error{Code: model.Internal, Message: fmt.Sprintf("%s answered without what was asked for: see its log", c.address())}
 	}
 	return answer, nil
 }
@@ -212,7 +212,7 @@ func repeat[T any](ctx context.Context, c *Client, do call[T]) (*T, error) {
 		if last == nil || ctx.Err() == nil { // an attempt that was cut short says less than the one before
 			last = err
 		}
-		if err != nil && (muster.CodeOf(err) != muster.Unavailable || isOfPull(err)) {
+		if err != nil && (model.CodeOf(err) != model.Unavailable || isOfPull(err)) {
 			return nil, backoff.Permanent(err)
 		}
 		return answer, err
@@ -225,5 +225,5 @@ func repeat[T any](ctx context.Context, c *Client, do call[T]) (*T, error) {
 
 // missing returns NOT_FOUND for a response without the requested object.
 func missing(format string, args ...any) error {
-	return &muster.Error{Code: muster.NotFound, Message: fmt.Sprintf(format, args...)}
+	return &model.Error{Code: model.NotFound, Message: fmt.Sprintf(format, args...)}
 }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // request is the body of a call.
@@ -61,26 +61,26 @@ func TestClient_MapsErrors(t *testing.T) {
 	cases := map[string]struct {
 		status int
 		body   string
-		want   muster.Code
+		want   model.Code
 	}{
-		"none found":             {200, noNodes, muster.NotFound},
-		"a code":                 {200, refusal("CONFLICT"), muster.Conflict},
-		"a code in a refusal":    {400, refusal("LIMIT"), muster.Limit},
-		"a code of the future":   {200, refusal("TEAPOT"), muster.Internal},
-		"no code":                {200, `{"errors":[{"message":"Cannot query field"}]}`, muster.Invalid},
-		"errors without any":     {200, `{"errors":[null]}`, muster.Internal},
-		"unauthorized":           {401, "", muster.Unauthenticated},
-		"forbidden":              {403, "", muster.Forbidden},
-		"not muster":             {404, "<html>nothing here</html>", muster.Invalid},
-		"foreign host":           {421, "", muster.Invalid},
-		"too large":              {413, "", muster.Limit},
-		"too many":               {429, "", muster.Limit},
-		"a defect":               {500, "", muster.Internal},
-		"bad gateway":            {502, "<html>", muster.Unavailable},
-		"no answer":              {0, "", muster.Unavailable},
-		"unavailable":            {200, refusal("UNAVAILABLE"), muster.Unavailable},
-		"not JSON":               {200, "<html>", muster.Internal},
-		"JSON of something else": {200, `{"data":{"node":"text"}}`, muster.Internal},
+		"none found":             {200, noNodes, model.NotFound},
+		"a code":                 {200, refusal("CONFLICT"), model.Conflict},
+		"a code in a refusal":    {400, refusal("LIMIT"), model.Limit},
+		"a code of the future":   {200, refusal("TEAPOT"), model.Internal},
+		"no code":                {200, `{"errors":[{"message":"Cannot query field"}]}`, model.Invalid},
+		"errors without any":     {200, `{"errors":[null]}`, model.Internal},
+		"unauthorized":           {401, "", model.Unauthenticated},
+		"forbidden":              {403, "", model.Forbidden},
+		"not muster":             {404, "<html>nothing here</html>", model.Invalid},
+		"foreign host":           {421, "", model.Invalid},
+		"too large":              {413, "", model.Limit},
+		"too many":               {429, "", model.Limit},
+		"a defect":               {500, "", model.Internal},
+		"bad gateway":            {502, "<html>", model.Unavailable},
+		"no answer":              {0, "", model.Unavailable},
+		"unavailable":            {200, refusal("UNAVAILABLE"), model.Unavailable},
+		"not JSON":               {200, "<html>", model.Internal},
+		"JSON of something else": {200, `{"data":{"node":"text"}}`, model.Internal},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -88,12 +88,12 @@ func TestClient_MapsErrors(t *testing.T) {
 				server := &scripted{t: t, answer: func(int, request) (int, string) { return c.status, c.body }}
 				api := serve(t, server, client.Options{})
 				_, err := api.Node(t.Context(), "n")
-				own, ok := errors.AsType[*muster.Error](err)
+				own, ok := errors.AsType[*model.Error](err)
 				if !ok || own.Code != c.want || own.Message == "" {
-					t.Errorf("got %v (%s), want %s", err, muster.CodeOf(err), c.want)
+					t.Errorf("got %v (%s), want %s", err, model.CodeOf(err), c.want)
 				}
 				want := 1
-				if c.want == muster.Unavailable {
+				if c.want == model.Unavailable {
 					want = 4
 				}
 				if len(server.asked) != want {
@@ -108,9 +108,9 @@ func TestClient_KeepsDetailsOfErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		body := `{"errors":[{"message":"nothing fits","extensions":{"code":"NO_CAPACITY","nodes":{"a":"full"}}}]}`
 		api := serve(t, &scripted{t: t, answer: func(int, request) (int, string) { return 200, body }}, client.Options{})
-		_, err := api.LaunchInstance(t.Context(), muster.LaunchInstanceInput{Type: muster.Nano})
-		own, _ := errors.AsType[*muster.Error](err)
-		want := &muster.Error{Code: muster.NoCapacity, Message: "nothing fits", Details: map[string]any{"nodes": map[string]any{"a": "full"}}}
+		_, err := api.LaunchInstance(t.Context(), model.LaunchInstanceInput{Type: model.Nano})
+		own, _ := errors.AsType[*model.Error](err)
+		want := &model.Error{Code: model.NoCapacity, Message: "nothing fits", Details: map[string]any{"nodes": map[string]any{"a": "full"}}}
 		if diff := cmp.Diff(want, own); diff != "" {
 			t.Error(diff)
 		}
@@ -124,7 +124,7 @@ func TestClient_RepeatsOnlyWhatIsSafe(t *testing.T) {
 	}{
 		"a query": {func(ctx context.Context, c *client.Client) error { _, err := c.ServerInfo(ctx); return err }, 4},
 		"a launch": {func(ctx context.Context, c *client.Client) error {
-			_, err := c.LaunchInstance(ctx, muster.LaunchInstanceInput{Type: muster.Nano})
+			_, err := c.LaunchInstance(ctx, model.LaunchInstanceInput{Type: model.Nano})
 			return err
 		}, 4},
 		"a stop":    {func(ctx context.Context, c *client.Client) error { _, err := c.StopInstance(ctx, "i-1"); return err }, 1},
@@ -132,17 +132,17 @@ func TestClient_RepeatsOnlyWhatIsSafe(t *testing.T) {
 		"a removal": {func(ctx context.Context, c *client.Client) error { _, err := c.RemoveNode(ctx, "n"); return err }, 1},
 		"a release": {func(ctx context.Context, c *client.Client) error { _, err := c.ReleaseBrake(ctx, ""); return err }, 1},
 		"an agent's": {func(ctx context.Context, c *client.Client) error {
-			_, err := c.Heartbeat(ctx, muster.HeartbeatInput{})
+			_, err := c.Heartbeat(ctx, model.HeartbeatInput{})
 			return err
 		}, 1},
 		"assignments": {func(ctx context.Context, c *client.Client) error { _, err := c.Assignments(ctx, "u", 1); return err }, 1},
 		"peers":       {func(ctx context.Context, c *client.Client) error { _, err := c.Peers(ctx, "u", 1); return err }, 1},
 		"registration": {func(ctx context.Context, c *client.Client) error {
-			_, err := c.RegisterNode(ctx, muster.RegisterNodeInput{})
+			_, err := c.RegisterNode(ctx, model.RegisterNodeInput{})
 			return err
 		}, 1},
 		"a report": {func(ctx context.Context, c *client.Client) error {
-			_, err := c.ReportInstances(ctx, muster.ReportInstancesInput{})
+			_, err := c.ReportInstances(ctx, model.ReportInstancesInput{})
 			return err
 		}, 1},
 	}
@@ -151,7 +151,7 @@ func TestClient_RepeatsOnlyWhatIsSafe(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server := &scripted{t: t, answer: func(int, request) (int, string) { return 503, "" }}
 				err := c.call(t.Context(), serve(t, server, client.Options{}))
-				if muster.CodeOf(err) != muster.Unavailable {
+				if model.CodeOf(err) != model.Unavailable {
 					t.Errorf("got %v, want UNAVAILABLE", err)
 				}
 				if len(server.asked) != c.want {
@@ -172,11 +172,11 @@ func TestClient_RepeatsALaunchWithTheSameRequestID(t *testing.T) {
 		}}
 		api := serve(t, server, client.Options{Key: "secret", UserAgent: "test"})
 		timeout := 90 * time.Second
-		i, err := api.LaunchInstance(t.Context(), muster.LaunchInstanceInput{Type: muster.Nano, Queue: true, QueueTimeout: &timeout})
+		i, err := api.LaunchInstance(t.Context(), model.LaunchInstanceInput{Type: model.Nano, Queue: true, QueueTimeout: &timeout})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if i.ID != "i-1" || i.Node == nil || i.Node.UID != "n-1" || i.Status != muster.Provisioning {
+		if i.ID != "i-1" || i.Node == nil || i.Node.UID != "n-1" || i.Status != model.Provisioning {
 			t.Errorf("the answer was read as %+v", i)
 		}
 		ids := map[any]bool{}
@@ -204,7 +204,7 @@ func TestClient_EndsWithItsContext(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		server := &scripted{t: t, answer: func(int, request) (int, string) { cancel(); return 503, "" }}
 		_, err := serve(t, server, client.Options{}).ClusterHealth(ctx)
-		if !errors.Is(err, context.Canceled) && muster.CodeOf(err) != muster.Unavailable || len(server.asked) != 1 {
+		if !errors.Is(err, context.Canceled) && model.CodeOf(err) != model.Unavailable || len(server.asked) != 1 {
 			t.Errorf("%d tries ended with %v", len(server.asked), err)
 		}
 	})
@@ -219,7 +219,7 @@ func TestClient_LeavesASilentServer(t *testing.T) {
 		api := serve(t, hang, client.Options{Timeout: 3 * time.Second})
 		began := time.Now()
 		_, err := api.StopInstance(t.Context(), "i-1")
-		if muster.CodeOf(err) != muster.Unavailable || time.Since(began) != 3*time.Second {
+		if model.CodeOf(err) != model.Unavailable || time.Since(began) != 3*time.Second {
 			t.Errorf("after %s: %v", time.Since(began), err)
 		}
 	})
@@ -231,7 +231,7 @@ func TestClient_EndsACallWithAllOfItsTries(t *testing.T) {
 		api := serve(t, server, client.Options{Within: 5 * time.Second, Tries: 1000})
 		began := time.Now()
 		_, err := api.ClusterHealth(t.Context())
-		if muster.CodeOf(err) != muster.Unavailable || time.Since(began) > 5*time.Second || len(server.asked) < 3 {
+		if model.CodeOf(err) != model.Unavailable || time.Since(began) > 5*time.Second || len(server.asked) < 3 {
 			t.Errorf("after %s and %d tries: %v", time.Since(began), len(server.asked), err)
 		}
 	})
@@ -247,7 +247,7 @@ func TestClient_GoesThroughAllPages(t *testing.T) {
 		}}
 		api := serve(t, server, client.Options{})
 		var ids []string
-		for n, err := range api.AllNodes(t.Context(), &muster.NodeFilter{Labels: muster.Map{"zone": "a"}}) {
+		for n, err := range api.AllNodes(t.Context(), &model.NodeFilter{Labels: model.Map{"zone": "a"}}) {
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -282,31 +282,31 @@ func TestClient_ReadsTheAgentsAnswers(t *testing.T) {
 		}
 		server := &scripted{t: t, answer: func(_ int, r request) (int, string) { return 200, answers[r.OperationName] }}
 		api := serve(t, server, client.Options{})
-		beat, err := api.Heartbeat(t.Context(), muster.HeartbeatInput{UID: "n-1", Incarnation: 1})
-		if diff := cmp.Diff(&muster.Beat{NextBeatIn: 10 * time.Second, Epoch: "e", DesiredRevision: 7, ReportSequence: 3, Peers: "p"}, beat); diff != "" || err != nil {
+		beat, err := api.Heartbeat(t.Context(), model.HeartbeatInput{UID: "n-1", Incarnation: 1})
+		if diff := cmp.Diff(&model.Beat{NextBeatIn: 10 * time.Second, Epoch: "e", DesiredRevision: 7, ReportSequence: 3, Peers: "p"}, beat); diff != "" || err != nil {
 			t.Error(diff, err)
 		}
 		peers, err := api.Peers(t.Context(), "n-1", 1)
-		wantPeers := &muster.Peers{
+		wantPeers := &model.Peers{
 			Tag: "p", Network: "10.213.0.0/16", Subnet: "10.213.1.0/24",
-			Nodes: []*muster.Peer{{ID: "b", Addr: "192.0.2.8", Subnet: "10.213.2.0/24"}},
+			Nodes: []*model.Peer{{ID: "b", Addr: "192.0.2.8", Subnet: "10.213.2.0/24"}},
 		}
 		if diff := cmp.Diff(wantPeers, peers); diff != "" || err != nil {
 			t.Error(diff, err)
 		}
 		wanted, err := api.Assignments(t.Context(), "n-1", 1)
-		want := &muster.Assignments{Epoch: "e", DesiredRevision: 7, Subnet: "10.213.1.0/24", Instances: []*muster.Assignment{{
-			ID: "i-1", Generation: 2, Machine: "c-i-1-2", Desired: muster.WantRunning, Ended: true,
-			CPULimit: 25, MemLimitMB: 128, Env: muster.Map{"A": "b"}, Command: []string{"x"},
+		want := &model.Assignments{Epoch: "e", DesiredRevision: 7, Subnet: "10.213.1.0/24", Instances: []*model.Assignment{{
+			ID: "i-1", Generation: 2, Machine: "c-i-1-2", Desired: model.WantRunning, Ended: true,
+			CPULimit: 25, MemLimitMB: 128, Env: model.Map{"A": "b"}, Command: []string{"x"},
 		}}}
 		if diff := cmp.Diff(want, wanted); diff != "" || err != nil {
 			t.Error(diff, err)
 		}
-		remove, err := api.ReportInstances(t.Context(), muster.ReportInstancesInput{UID: "n-1"})
+		remove, err := api.ReportInstances(t.Context(), model.ReportInstancesInput{UID: "n-1"})
 		if diff := cmp.Diff([]string{"c-i-9-1"}, remove); diff != "" || err != nil {
 			t.Error(diff, err)
 		}
-		registered, err := api.RegisterNode(t.Context(), muster.RegisterNodeInput{ID: "a"})
+		registered, err := api.RegisterNode(t.Context(), model.RegisterNodeInput{ID: "a"})
 		if err != nil || registered.Node.UID != "n-1" || registered.Server.HeartbeatInterval != 10*time.Second {
 			t.Errorf("%+v, %v", registered, err)
 		}
@@ -327,14 +327,14 @@ func TestClient_BeatsAtOlderServers(t *testing.T) {
 			return 200, `{"data":{"heartbeat":{"nextBeatIn":"10s","epoch":"e"}}}`
 		}}
 		api := serve(t, server, client.Options{})
-		input := muster.HeartbeatInput{UID: "n-1", Conditions: &[]muster.NodeConditionInput{{Code: "A"}}}
+		input := model.HeartbeatInput{UID: "n-1", Conditions: &[]model.NodeConditionInput{{Code: "A"}}}
 		if beat, err := api.Heartbeat(t.Context(), input); err != nil || beat.Epoch != "e" {
 			t.Errorf("%+v, %v", beat, err)
 		}
 		if len(server.asked) != 2 {
 			t.Errorf("it asked %d times, want one time more", len(server.asked))
 		}
-		_, _ = api.RegisterNode(t.Context(), muster.RegisterNodeInput{ID: "a"})
+		_, _ = api.RegisterNode(t.Context(), model.RegisterNodeInput{ID: "a"})
 		if query := server.asked[2].Query; strings.Contains(query, "conditions") {
 			t.Errorf("it registers with a query that older servers refuse:\n%s", query)
 		}
@@ -351,8 +351,8 @@ func TestClient_ReportsToOlderServers(t *testing.T) {
 			return 200, `{"data":{"reportInstances":{"remove":["c-i-9-1"],"revision":9}}}`
 		}}
 		api := serve(t, server, client.Options{})
-		instances := []muster.InstanceReportInput{{Machine: "c-i-9-1", ID: "i-9", Name: "data"}}
-		remove, err := api.ReportInstances(t.Context(), muster.ReportInstancesInput{UID: "n-1", Instances: instances})
+		instances := []model.InstanceReportInput{{Machine: "c-i-9-1", ID: "i-9", Name: "data"}}
+		remove, err := api.ReportInstances(t.Context(), model.ReportInstancesInput{UID: "n-1", Instances: instances})
 		if err != nil || len(remove) != 1 {
 			t.Errorf("the report was answered with %v, %v", remove, err)
 		}
@@ -364,7 +364,7 @@ func TestClient_ReportsToOlderServers(t *testing.T) {
 
 func TestNew_RefusesWhatIsNoServer(t *testing.T) {
 	for _, address := range []string{"127.0.0.1:9000", "ftp://host", "http://", "http://host:port:", "\x00"} {
-		if _, err := client.New(client.Options{URL: address}); muster.CodeOf(err) != muster.Invalid {
+		if _, err := client.New(client.Options{URL: address}); model.CodeOf(err) != model.Invalid {
 			t.Errorf("%q: got %v, want INVALID", address, err)
 		}
 	}

@@ -8,13 +8,13 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // closed converts the end of a connection to an error: a *lostError if a new connection can succeed.
 func (c *Client) closed(err error) error {
 	if errors.Is(err, websocket.ErrReadLimit) {
-		return &muster.Error{Code: muster.Limit, Err: err, Message: fmt.Sprintf("%s sent an event of more than %d bytes", c.address(), maxMessage)}
+		return &model.Error{Code: model.Limit, Err: err, Message: fmt.Sprintf("%s sent an event of more than %d bytes", c.address(), maxMessage)}
 	}
 	end, ok := errors.AsType[*websocket.CloseError](err)
 	switch {
@@ -23,7 +23,7 @@ func (c *Client) closed(err error) error {
 		if _, known := c.servers.present(); len(known) > 0 { // it may have forwarded to the leader
 			cause = "that server or the leader has stopped"
 		}
-		return &lostError{&muster.Error{Code: muster.Unavailable, Err: err, Message: fmt.Sprintf(
+		return &lostError{&model.Error{Code: model.Unavailable, Err: err, Message: fmt.Sprintf(
 			"the connection to %s ended unexpectedly: %s, or the network failed", c.address(), cause)}}
 	case !ok:
 		return &lostError{c.unreachable(err)}
@@ -33,7 +33,7 @@ func (c *Client) closed(err error) error {
 	if reason == "" {
 		reason = "no reason given"
 	}
-	closed := &muster.Error{Code: code, Err: err, Message: fmt.Sprintf("%s closed the watch with code %d: %s",
+	closed := &model.Error{Code: code, Err: err, Message: fmt.Sprintf("%s closed the watch with code %d: %s",
 		c.address(), end.Code, reason)}
 	if final {
 		return closed
@@ -42,24 +42,24 @@ func (c *Client) closed(err error) error {
 }
 
 // meaning returns the error code for a WebSocket close code, and whether a new connection would end the same way.
-func meaning(code int) (_ muster.Code, final bool) {
+func meaning(code int) (_ model.Code, final bool) {
 	switch code {
 	case websocket.CloseNormalClosure, websocket.CloseGoingAway, websocket.CloseNoStatusReceived,
 		websocket.CloseAbnormalClosure, websocket.CloseServiceRestart, websocket.CloseTryAgainLater, 1014:
-		return muster.Unavailable, false
+		return model.Unavailable, false
 	case websocket.CloseProtocolError: // the server's answer to the malformed close frame of a Caddy 2.6 that reloads
-		return muster.Unavailable, false
+		return model.Unavailable, false
 	case 4401:
-		return muster.Unauthenticated, true
+		return model.Unauthenticated, true
 	case 4403: // a refused, revoked or expired key stays invalid
-		return muster.Forbidden, true
+		return model.Forbidden, true
 	case 4400, 4406, 4409, 4429, 4500:
-		return muster.Internal, true
+		return model.Internal, true
 	}
 	if code < 3000 {
-		return muster.Internal, true
+		return model.Internal, true
 	}
-	return muster.Unavailable, false
+	return model.Unavailable, false
 }
 
 // broken reports whether reading or writing failed because the other end has closed the connection.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func at(hour int) *time.Time {
@@ -31,10 +31,10 @@ func TestClient_ReadsTheClustersHealth(t *testing.T) {
 			"brake":{"state":"HOLDS","reason":"3 of 5","since":"2026-01-02T03:00:00Z","releasesAt":"2026-01-02T04:00:00Z"}}}}`)}, client.Options{})
 		got, err := api.ClusterHealth(t.Context())
 		want := &client.ClusterHealth{
-			Status: muster.ClusterDegraded, Revision: 7,
+			Status: model.ClusterDegraded, Revision: 7,
 			Nodes: []client.StatusCount{{Status: "UNHEALTHY", Count: 3}}, Instances: []client.StatusCount{},
-			Conditions: []client.Condition{{Name: muster.Brake, Status: muster.Holds, Reason: "3 of 5", Since: *at(3), Until: at(4)}},
-			Brake:      client.Brake{State: muster.Holds, Reason: "3 of 5", Since: at(3), ReleasesAt: at(4)},
+			Conditions: []client.Condition{{Name: model.Brake, Status: model.Holds, Reason: "3 of 5", Since: *at(3), Until: at(4)}},
+			Brake:      client.Brake{State: model.Holds, Reason: "3 of 5", Since: at(3), ReleasesAt: at(4)},
 		}
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Error(diff, err)
@@ -46,7 +46,7 @@ func TestClient_ReleasesTheBrake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &scripted{t: t, answer: answers(`{"data":{"releaseBrake":{"brake":{"state":"CLEAR","reason":"fire","since":"2026-01-02T03:00:00Z","releasesAt":null}}}}`)}
 		got, err := serve(t, server, client.Options{}).ReleaseBrake(t.Context(), "fire")
-		if diff := cmp.Diff(&client.Brake{State: muster.Clear, Reason: "fire", Since: at(3)}, got); diff != "" || err != nil {
+		if diff := cmp.Diff(&client.Brake{State: model.Clear, Reason: "fire", Since: at(3)}, got); diff != "" || err != nil {
 			t.Error(diff, err)
 		}
 		if diff := cmp.Diff(map[string]any{"reason": "fire"}, server.asked[0].Variables); diff != "" {
@@ -59,7 +59,7 @@ func TestClient_ForgetsANode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &scripted{t: t, answer: answers(`{"data":{"forgetNode":{"node":{"id":"a","uid":"n-1","status":"PRUNED"}}}}`)}
 		got, err := serve(t, server, client.Options{}).ForgetNode(t.Context(), "a")
-		if err != nil || got.UID != "n-1" || got.Status != muster.Pruned {
+		if err != nil || got.UID != "n-1" || got.Status != model.Pruned {
 			t.Errorf("%+v, %v", got, err)
 		}
 		if diff := cmp.Diff(map[string]any{"id": "a"}, server.asked[0].Variables); diff != "" {
@@ -94,8 +94,8 @@ func TestWatch_TellsOfTheClustersConditions(t *testing.T) {
 			p.drain()
 		}))
 		err := c.WatchHealth(t.Context(), nil, client.WatchOptions{}, func(e client.Event) error {
-			want := &client.Condition{Name: muster.Brake, Status: muster.Holds, Reason: "3 of 5", Since: *at(3)}
-			if diff := cmp.Diff(want, e.Condition); diff != "" || e.ObjectID != "BRAKE" || e.Kind != muster.KindCluster {
+			want := &client.Condition{Name: model.Brake, Status: model.Holds, Reason: "3 of 5", Since: *at(3)}
+			if diff := cmp.Diff(want, e.Condition); diff != "" || e.ObjectID != "BRAKE" || e.Kind != model.KindCluster {
 				t.Errorf("%+v: %s", e, diff)
 			}
 			return errEnough

@@ -4,7 +4,7 @@
 // Inputs and filters are types of the root package. Results are the objects of the schema with their own fields (Node,
 // Instance, …).
 //
-// Every error of a call is a *muster.Error with one of its codes. Calls that are safe to repeat are retried a few times
+// Every error of a call is a *model.Error with one of its codes. Calls that are safe to repeat are retried a few times
 // while the server is UNAVAILABLE, with growing, jittered pauses. A watch delivers each change once and in order, even
 // if its connections fail.
 //

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // apiPath is the route of the API on a server.
@@ -29,7 +29,7 @@ func (c *Client) locate(ctx context.Context) (*url.URL, error) {
 			case http.StatusUnauthorized, http.StatusForbidden, http.StatusMethodNotAllowed:
 				return given, nil // a gateway may admit the real request, which has a key and another method
 			}
-			if muster.CodeOf(err) == muster.Unavailable && muster.CodeOf(below) == muster.Invalid {
+			if model.CodeOf(err) == model.Unavailable && model.CodeOf(below) == model.Invalid {
 				return nil, err
 			}
 			return nil, below

@@ -17,18 +17,18 @@ import (
 	"github.com/Khan/genqlient/graphql"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
-// fromCall converts any error of an HTTP call to a *muster.Error.
+// fromCall converts any error of an HTTP call to a *model.Error.
 func (c *Client) fromCall(err error) error {
-	if known, ok := err.(*muster.Error); ok { //nolint:errorlint // a wrapped one may come from the TLS handshake
+	if known, ok := err.(*model.Error); ok { //nolint:errorlint // a wrapped one may come from the TLS handshake
 		return known
 	}
 	if distrusted := c.distrusted(err); distrusted != nil {
 		return distrusted
 	}
-	if known, ok := errors.AsType[*muster.Error](err); ok {
+	if known, ok := errors.AsType[*model.Error](err); ok {
 		return known
 	}
 	if list, ok := errors.AsType[gqlerror.List](err); ok {
@@ -38,8 +38,8 @@ func (c *Client) fromCall(err error) error {
 		return c.fromHTTP(refused)
 	}
 	if isForeign(err) {
-		return &muster.Error{
-			Code: muster.Internal, Err: err,
+		return &model.Error{
+			Code: model.Internal, Err: err,
 			Message: fmt.Sprintf("%s answered with something that is not muster's API (%v): check the URL",
 				c.address(), err),
 		}
@@ -50,14 +50,14 @@ func (c *Client) fromCall(err error) error {
 // distrusted returns the error for a server whose certificate is not trusted, or nil for other errors. Nothing was sent
 // to such a server.
 func (c *Client) distrusted(err error) error {
-	if known, ok := errors.AsType[*muster.Error](err); ok && known.Code == muster.Unauthenticated {
-		return &muster.Error{
+	if known, ok := errors.AsType[*model.Error](err); ok && known.Code == model.Unauthenticated {
+		return &model.Error{
 			Code: known.Code, Err: err, Details: known.Details,
 			Message: fmt.Sprintf("cannot trust the server at %s: %s", c.address(), known.Message),
 		}
 	}
 	if unknown, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return &muster.Error{Code: muster.Unauthenticated, Err: err, Message: fmt.Sprintf(
+		return &model.Error{Code: model.Unauthenticated, Err: err, Message: fmt.Sprintf(
 			"cannot trust the server at %s: %v; if it is the right one, name its certificate authority (the file ca/ca.crt of its data directory)", c.address(), unknown.Err)}
 	}
 	return nil
@@ -74,21 +74,21 @@ func isForeign(err error) bool {
 // unreachable returns UNAVAILABLE. The server may have executed the call.
 func (c *Client) unreachable(err error) error {
 	if errors.Is(err, context.Canceled) {
-		return &muster.Error{Code: muster.Unavailable, Err: err, Message: "the call was given up before it was answered; it may have happened"}
+		return &model.Error{Code: model.Unavailable, Err: err, Message: "the call was given up before it was answered; it may have happened"}
 	}
 	at := strings.TrimSuffix(c.URL(), apiPath)
 	if excuse := c.servers.lastExcuse(); excuse != "" {
-		return &muster.Error{
-			Code: muster.Unavailable, Err: err,
+		return &model.Error{
+			Code: model.Unavailable, Err: err,
 			Message: fmt.Sprintf("%s gives no answer (%v); %s", at, bare(err), excuse),
 		}
 	}
 	if bare(err) == context.DeadlineExceeded { //nolint:errorlint // a dial that times out also matches errors.Is
-		return &muster.Error{Code: muster.Unavailable, Err: err, Message: "the server at " + at +
+		return &model.Error{Code: model.Unavailable, Err: err, Message: "the server at " + at +
 			" did not answer in time: it is unreachable, or still working on the call"}
 	}
-	return &muster.Error{
-		Code: muster.Unavailable, Err: err,
+	return &model.Error{
+		Code: model.Unavailable, Err: err,
 		Message: fmt.Sprintf("cannot reach the server at %s: %v; is it running?", at, bare(err)),
 	}
 }
@@ -98,8 +98,8 @@ func (c *Client) fromTransfer(err error) error {
 	if !broken(err) && !errors.Is(err, net.ErrClosed) {
 		return c.fromCall(err)
 	}
-	return &muster.Error{
-		Code: muster.Unavailable, Err: err,
+	return &model.Error{
+		Code: model.Unavailable, Err: err,
 		Message: fmt.Sprintf("the connection to %s was closed during the transfer: try again; behind a proxy, raise "+
 			"its time-outs (nginx: client_body_timeout)", c.address().Host),
 	}
@@ -122,18 +122,18 @@ func bare(err error) error {
 // fromGraphQL converts the first error with a code, or else the first error.
 func fromGraphQL(list gqlerror.List) error {
 	if len(list) == 0 {
-		return &muster.Error{Code: muster.Internal, Message: "the server reported an error without saying which"}
+		return &model.Error{Code: model.Internal, Message: "the server reported an error without saying which"}
 	}
 	i := max(0, slices.IndexFunc(list, func(e *gqlerror.Error) bool { return e != nil && e.Extensions["code"] != nil }))
 	e := list[i]
 	if e == nil {
-		return &muster.Error{Code: muster.Internal, Message: "the server reported an error without saying which"}
+		return &model.Error{Code: model.Internal, Message: "the server reported an error without saying which"}
 	}
-	code := muster.Code(text(e.Extensions["code"]))
-	if !slices.Contains(muster.Codes(), code) {
-		code = muster.Invalid // the server's GraphQL parser refused the document
+	code := model.Code(text(e.Extensions["code"]))
+	if !slices.Contains(model.Codes(), code) {
+		code = model.Invalid // the server's GraphQL parser refused the document
 		if e.Extensions["code"] != nil {
-			code = muster.Internal // unknown code from a newer server
+			code = model.Internal // unknown code from a newer server
 		}
 	}
 	details := maps.Clone(e.Extensions)
@@ -142,7 +142,7 @@ func fromGraphQL(list gqlerror.List) error {
 	if len(details) == 0 {
 		details = nil
 	}
-	return &muster.Error{Code: code, Message: e.Message, Field: text(e.Extensions["field"]), Details: details}
+	return &model.Error{Code: code, Message: e.Message, Field: text(e.Extensions["field"]), Details: details}
 }
 
 func text(v any) string {
@@ -164,32 +164,32 @@ func (c *Client) fromHTTP(refused *graphql.HTTPError) error {
 
 // fromStatus maps HTTP statuses of responses without a code, which usually come from a proxy.
 func (c *Client) fromStatus(status int, reason string) error {
-	code, next := muster.Invalid, "check the URL"
+	code, next := model.Invalid, "check the URL"
 	switch status {
 	case http.StatusBadRequest:
 		if strings.HasPrefix(c.URL(), "http:") { // a muster server would return a code
 			next = "check the URL; a server with TLS is at https://"
 		}
 	case http.StatusUnauthorized:
-		code, next = muster.Unauthenticated, "present a valid key; a proxy must forward Authorization unchanged"
+		code, next = model.Unauthenticated, "present a valid key; a proxy must forward Authorization unchanged"
 	case http.StatusForbidden:
-		code, next = muster.Forbidden, "a proxy or firewall refused the request; check its access rules"
+		code, next = model.Forbidden, "a proxy or firewall refused the request; check its access rules"
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
 		next = "check the URL; a proxy that serves muster below a path must remove that path from requests"
 	case http.StatusRequestEntityTooLarge:
-		code, next = muster.Limit, "a proxy limits the size of requests; raise its limit (nginx: client_max_body_size)"
+		code, next = model.Limit, "a proxy limits the size of requests; raise its limit (nginx: client_max_body_size)"
 	case http.StatusTooManyRequests:
-		code, next = muster.Limit, "ask for less, or later"
+		code, next = model.Limit, "ask for less, or later"
 	case http.StatusMisdirectedRequest:
 		next = "use a host name that the server is configured for"
 	case http.StatusBadGateway, http.StatusServiceUnavailable:
-		code, next = muster.Unavailable, "a proxy cannot reach the server; check that it is running, and try again"
+		code, next = model.Unavailable, "a proxy cannot reach the server; check that it is running, and try again"
 	case http.StatusRequestTimeout, http.StatusGatewayTimeout:
-		code, next = muster.Unavailable, "a proxy stopped waiting; try again, or raise its time-outs"
+		code, next = model.Unavailable, "a proxy stopped waiting; try again, or raise its time-outs"
 	case http.StatusInternalServerError:
-		code, next = muster.Internal, "see the log of the server, or of a proxy in front of it"
+		code, next = model.Internal, "see the log of the server, or of a proxy in front of it"
 	}
-	return &muster.Error{Code: code, Message: fmt.Sprintf("%s answered %d (%s): %s", c.address(), status, reason, next)}
+	return &model.Error{Code: code, Message: fmt.Sprintf("%s answered %d (%s): %s", c.address(), status, reason, next)}
 }
 
 // firstLine returns the first line of a text, shortened, or other if it is empty.

@@ -3,28 +3,28 @@ package client
 import (
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // EventRestart is added by the client. It means that all events so far are void and that the current state follows from
 // the beginning. It occurs when the connection was lost before the current state was complete, and when the log no
 // longer reaches back to the cursor (WatchOptions.StartOver).
-const EventRestart muster.EventType = "RESTART"
+const EventRestart model.EventType = "RESTART"
 
 // Event is an event of a watch. Its type determines which fields are set, as described for HealthChange, NodeChange,
 // InstanceChange and ServiceChange in the schema.
 type Event struct {
-	Type muster.EventType `json:"type"`
+	Type model.EventType `json:"type"`
 	// Cursor is for resuming after this event; empty for PRESENT and RESTART.
-	Cursor         string            `json:"cursor,omitempty"`
-	Revision       int64             `json:"revision"`
-	At             time.Time         `json:"at,omitzero"`
-	Kind           muster.ChangeKind `json:"kind,omitempty"`     // empty on SYNCED, PROGRESS and RESTART
-	ObjectID       string            `json:"objectId,omitempty"` // of a node its uid, of a condition its name
-	Reason         string            `json:"reason,omitempty"`
-	Actor          string            `json:"actor,omitempty"`
-	PreviousStatus string            `json:"previousStatus,omitempty"`
-	Status         string            `json:"status,omitempty"`
+	Cursor         string           `json:"cursor,omitempty"`
+	Revision       int64            `json:"revision"`
+	At             time.Time        `json:"at,omitzero"`
+	Kind           model.ChangeKind `json:"kind,omitempty"`     // empty on SYNCED, PROGRESS and RESTART
+	ObjectID       string           `json:"objectId,omitempty"` // of a node its uid, of a condition its name
+	Reason         string           `json:"reason,omitempty"`
+	Actor          string           `json:"actor,omitempty"`
+	PreviousStatus string           `json:"previousStatus,omitempty"`
+	Status         string           `json:"status,omitempty"`
 	// Left is set if the object no longer matches the filter or no longer exists.
 	Left         bool       `json:"left,omitempty"`
 	Node         *Node      `json:"node,omitempty"`

@@ -9,14 +9,14 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/hollow"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
-// docs/go-client.md shows the functions up to TestExamples; internal/deptest compares them.
+// docs/go-client.md shows the functions up to TestExamples; internal/test/deptest compares them.
 
 func connect(url string) (*client.Client, error) {
 	return client.New(client.Options{
@@ -27,14 +27,14 @@ func connect(url string) (*client.Client, error) {
 
 // launch launches an instance and returns when it runs.
 func launch(ctx context.Context, c *client.Client) (*client.Instance, error) {
-	i, err := c.LaunchInstance(ctx, muster.LaunchInstanceInput{
-		Type:      muster.Nano,
+	i, err := c.LaunchInstance(ctx, model.LaunchInstanceInput{
+		Type:      model.Nano,
 		Name:      "web",
 		Command:   []string{"httpd", "-f", "-p", "8080"},
-		Labels:    muster.Map{"app": "web"},
+		Labels:    model.Map{"app": "web"},
 		RequestID: "web-1", // a repeated call returns the same instance
 	})
-	if muster.CodeOf(err) == muster.NoCapacity {
+	if model.CodeOf(err) == model.NoCapacity {
 		return nil, fmt.Errorf("add a node: %w", err)
 	} else if err != nil {
 		return nil, err
@@ -45,9 +45,9 @@ func launch(ctx context.Context, c *client.Client) (*client.Instance, error) {
 			return nil
 		}
 		switch i = e.Instance; i.Status {
-		case muster.Running:
+		case model.Running:
 			return running // ends the watch
-		case muster.Failed:
+		case model.Failed:
 			return errors.New(i.StatusReason)
 		}
 		return nil
@@ -60,7 +60,7 @@ func launch(ctx context.Context, c *client.Client) (*client.Instance, error) {
 
 // list prints the instances of an application. The client fetches page after page.
 func list(ctx context.Context, c *client.Client, app string) error {
-	filter := &muster.InstanceFilter{Labels: muster.Map{"app": app}}
+	filter := &model.InstanceFilter{Labels: model.Map{"app": app}}
 	for i, err := range c.AllInstances(ctx, filter) {
 		if err != nil {
 			return err
@@ -93,7 +93,7 @@ func TestExamples(t *testing.T) {
 	}
 	defer c.Close()
 	i, err := launch(t.Context(), c)
-	if err != nil || i.Status != muster.Running || i.Name != "web" {
+	if err != nil || i.Status != model.Running || i.Name != "web" {
 		t.Fatalf("launched %+v, %v", i, err)
 	}
 	if err := list(t.Context(), c, "web"); err != nil {
@@ -102,10 +102,10 @@ func TestExamples(t *testing.T) {
 	file, stop := filepath.Join(t.TempDir(), "cursor"), errors.New("stop")
 	err = follow(t.Context(), c, file, func(e client.Event) error {
 		switch e.Type {
-		case muster.EventSynced:
+		case model.EventSynced:
 			_, err := c.TerminateInstance(t.Context(), i.ID)
 			return err
-		case muster.EventChange:
+		case model.EventChange:
 			return stop
 		}
 		return nil
@@ -114,7 +114,7 @@ func TestExamples(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = follow(t.Context(), c, file, func(e client.Event) error {
-		if e.Type != muster.EventChange || e.ObjectID != string(i.ID) {
+		if e.Type != model.EventChange || e.ObjectID != string(i.ID) {
 			t.Errorf("the watch resumes with %+v, want the change that was not handled", e)
 		}
 		return stop
@@ -156,7 +156,7 @@ func cluster(t *testing.T) string {
 	})
 	found := errors.New("found")
 	err = registry.WatchNodes(t.Context(), nil, client.WatchOptions{}, func(e client.Event) error {
-		if e.Node != nil && e.Node.Status == muster.Healthy {
+		if e.Node != nil && e.Node.Status == model.Healthy {
 			return found
 		}
 		return nil

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // ExecStreams are the streams of a command. Nil means no input, or discards the output.
@@ -19,17 +19,17 @@ type ExecStreams struct {
 	Stdin  io.Reader // read until the command ends, without waiting for a blocked Read
 	Stdout io.Writer // with a terminal, all of its output
 	Stderr io.Writer
-	Resize <-chan muster.ExecSize // new sizes of the terminal, if there is one
+	Resize <-chan model.ExecSize // new sizes of the terminal, if there is one
 }
 
 // Exec runs a command in an instance, within its limits, and returns its exit code. The command is killed when ctx ends
 // or the connection is lost. Exec waits as long as the command runs, even if its streams block. It returns CONFLICT if
 // the instance does not run, UNAVAILABLE if its node is away or the connection was lost, and FORBIDDEN if the key is
 // not allowed to run commands or has ended meanwhile.
-func (c *Client) Exec(ctx context.Context, id muster.InstanceID, request muster.ExecRequest, streams ExecStreams) (muster.ExecExited, error) {
+func (c *Client) Exec(ctx context.Context, id model.InstanceID, request model.ExecRequest, streams ExecStreams) (model.ExecExited, error) {
 	ws, err := c.dialExec(ctx, "/exec/"+url.PathEscape(string(id)))
 	if err != nil {
-		return muster.ExecExited{}, err
+		return model.ExecExited{}, err
 	}
 	conn := newExecConn(ws, func([]byte) {})
 	defer conn.close()
@@ -37,21 +37,21 @@ func (c *Client) Exec(ctx context.Context, id muster.InstanceID, request muster.
 	defer hangUp()
 	conn.work.Go(conn.receive)
 	if err := ws.WriteJSON(request); err != nil {
-		return muster.ExecExited{}, c.unreachable(err)
+		return model.ExecExited{}, c.unreachable(err)
 	}
 	_ = conn.grant(execWindow) // an error also ends the queue
 	s := &execCaller{client: c, conn: conn, streams: streams}
 	if streams.Stdin != nil {
 		go s.send() // ends with the connection
 	} else {
-		_ = conn.write(muster.ExecEOF, nil)
+		_ = conn.write(model.ExecEOF, nil)
 	}
 	if streams.Resize != nil {
 		conn.work.Go(s.resize)
 	}
 	exited, err := s.receive()
 	if err != nil && ctx.Err() != nil {
-		return muster.ExecExited{}, ctx.Err()
+		return model.ExecExited{}, ctx.Err()
 	}
 	return exited, err
 }
@@ -65,14 +65,14 @@ func (c *Client) dialExec(ctx context.Context, path string) (*websocket.Conn, er
 	}
 	address := *api
 	address.Path = strings.TrimSuffix(address.Path, apiPath) + path
-	conn, err := c.dialAt(ctx, address, muster.ExecFlowProtocol, muster.ExecProtocol)
+	conn, err := c.dialAt(ctx, address, model.ExecFlowProtocol, model.ExecProtocol)
 	if err != nil {
 		if loss, ok := errors.AsType[*lostError](err); ok {
 			return nil, loss.err
 		}
 		return nil, err
 	}
-	conn.SetReadLimit(muster.MaxExecMessage)
+	conn.SetReadLimit(model.MaxExecMessage)
 	return conn, nil
 }
 
@@ -84,18 +84,18 @@ type execCaller struct {
 }
 
 // receive reads the output until the command ends.
-func (s *execCaller) receive() (exited muster.ExecExited, err error) {
+func (s *execCaller) receive() (exited model.ExecExited, err error) {
 	for {
 		part, err := s.conn.queue.take()
 		if err != nil {
 			return exited, s.client.ended(err)
 		}
 		switch part.kind {
-		case muster.ExecStdout:
+		case model.ExecStdout:
 			err = put(s.streams.Stdout, part.payload)
-		case muster.ExecStderr:
+		case model.ExecStderr:
 			err = put(s.streams.Stderr, part.payload)
-		case muster.ExecExit:
+		case model.ExecExit:
 			return exited, json.Unmarshal(part.payload, &exited)
 		}
 		if err != nil {
@@ -116,26 +116,26 @@ func put(w io.Writer, b []byte) error {
 // refusal returns the reason why a command was not run.
 func refusal(message []byte) error {
 	var said struct {
-		Code    muster.Code `json:"code"`
-		Message string      `json:"message"`
+		Code    model.Code `json:"code"`
+		Message string     `json:"message"`
 	}
 	if err := json.Unmarshal(message, &said); err != nil || said.Code == "" {
-		return muster.Errorf(muster.Internal, "the server sent a message that this version does not support")
+		return model.Errorf(model.Internal, "the server sent a message that this version does not support")
 	}
-	return &muster.Error{Code: said.Code, Message: said.Message}
+	return &model.Error{Code: said.Code, Message: said.Message}
 }
 
 // ended converts the end of a session without an exit code to an error.
 func (c *Client) ended(err error) error {
-	if known, ok := errors.AsType[*muster.Error](err); ok {
+	if known, ok := errors.AsType[*model.Error](err); ok {
 		return known // reported by the server
 	}
 	if closed, ok := errors.AsType[*websocket.CloseError](err); ok {
-		code := muster.Unavailable
+		code := model.Unavailable
 		if closed.Code == 4403 {
-			code = muster.Forbidden
+			code = model.Forbidden
 		}
-		return muster.Errorf(code, "the connection to the command was lost, and it was killed: %s",
+		return model.Errorf(code, "the connection to the command was lost, and it was killed: %s",
 			cmp.Or(closed.Text, "the server or a proxy closed the connection"))
 	}
 	return c.unreachable(err)
@@ -143,14 +143,14 @@ func (c *Client) ended(err error) error {
 
 // send sends the input until it or the command ends.
 func (s *execCaller) send() {
-	buffer := make([]byte, muster.MaxExecMessage-1)
+	buffer := make([]byte, model.MaxExecMessage-1)
 	for {
 		n, err := s.streams.Stdin.Read(buffer)
-		if _, lost := s.conn.send(muster.ExecStdin, buffer[:n]); lost != nil {
+		if _, lost := s.conn.send(model.ExecStdin, buffer[:n]); lost != nil {
 			return
 		}
 		if err != nil {
-			_ = s.conn.write(muster.ExecEOF, nil)
+			_ = s.conn.write(model.ExecEOF, nil)
 			return
 		}
 	}
@@ -166,7 +166,7 @@ func (s *execCaller) resize() {
 				return
 			}
 			b, _ := json.Marshal(size) // cannot fail for numbers
-			if s.conn.write(muster.ExecResize, b) != nil {
+			if s.conn.write(model.ExecResize, b) != nil {
 				return
 			}
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // errExecOver is returned by reads and writes after the end of a session.
@@ -35,7 +35,7 @@ type execConn struct {
 func newExecConn(ws *websocket.Conn, resized func([]byte)) *execConn {
 	c := &execConn{
 		ws:      ws,
-		flow:    ws.Subprotocol() == muster.ExecFlowProtocol,
+		flow:    ws.Subprotocol() == model.ExecFlowProtocol,
 		credit:  newCredit(0),
 		queue:   newExecQueue(),
 		resized: resized,
@@ -81,12 +81,12 @@ func (c *execConn) receive() {
 			continue // keep-alive
 		}
 		switch payload := message[1:]; message[0] {
-		case muster.ExecStdin, muster.ExecStdout, muster.ExecStderr, muster.ExecEOF, muster.ExecExit:
+		case model.ExecStdin, model.ExecStdout, model.ExecStderr, model.ExecEOF, model.ExecExit:
 			c.queue.put(message[0], payload)
-		case muster.ExecResize:
+		case model.ExecResize:
 			c.resized(payload)
-		case muster.ExecCredit:
-			var more muster.ExecGrant
+		case model.ExecCredit:
+			var more model.ExecGrant
 			if json.Unmarshal(payload, &more) == nil {
 				c.credit.add(more.Bytes)
 			}
@@ -113,9 +113,9 @@ func (c *execConn) grant(n int) error {
 	if !c.flow || c.taken < execWindow/4 {
 		return nil
 	}
-	b, _ := json.Marshal(muster.ExecGrant{Bytes: c.taken}) // cannot fail for numbers
+	b, _ := json.Marshal(model.ExecGrant{Bytes: c.taken}) // cannot fail for numbers
 	c.taken = 0
-	return c.write(muster.ExecCredit, b)
+	return c.write(model.ExecCredit, b)
 }
 
 // write sends a message. It fails only if the connection is lost.
@@ -128,7 +128,7 @@ func (c *execConn) write(kind byte, payload []byte) error {
 // send sends bytes in messages of limited size, as flow control allows.
 func (c *execConn) send(kind byte, b []byte) (sent int, err error) {
 	for sent < len(b) {
-		n := c.credit.spend(min(len(b)-sent, muster.MaxExecMessage-1))
+		n := c.credit.spend(min(len(b)-sent, model.MaxExecMessage-1))
 		if n == 0 {
 			return sent, errExecOver
 		}

@@ -4,7 +4,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // execWindow is the size of a session's receive buffer in bytes. It limits the throughput
@@ -88,7 +88,7 @@ func (q *execQueue) put(kind byte, payload []byte) {
 		return
 	}
 	q.bytes += len(payload)
-	if last := len(q.parts) - 1; last >= 0 && q.parts[last].kind == kind && len(q.parts[last].payload)+len(payload) < muster.MaxExecMessage {
+	if last := len(q.parts) - 1; last >= 0 && q.parts[last].kind == kind && len(q.parts[last].payload)+len(payload) < model.MaxExecMessage {
 		q.parts[last].payload = append(q.parts[last].payload, payload...)
 	} else {
 		q.parts = append(q.parts, execPart{kind, payload})

@@ -9,20 +9,20 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // ServeExec connects an agent to a session, calls run with the caller's streams and reports the exit code. It returns
 // when this is done or the caller has disconnected, which cancels run's context. The reader of Stdin ends with the
 // input.
-func (c *Client) ServeExec(ctx context.Context, session string, run func(context.Context, ExecStreams) muster.ExecExited) error {
+func (c *Client) ServeExec(ctx context.Context, session string, run func(context.Context, ExecStreams) model.ExecExited) error {
 	ws, err := c.dialExec(ctx, "/exec/sessions/"+url.PathEscape(session))
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	sizes := make(chan muster.ExecSize, 1)
+	sizes := make(chan model.ExecSize, 1)
 	conn := newExecConn(ws, func(payload []byte) { offerSize(sizes, payload) })
 	defer conn.close()
 	hangUp := context.AfterFunc(ctx, func() { _ = ws.Close() })
@@ -34,20 +34,20 @@ func (c *Client) ServeExec(ctx context.Context, session string, run func(context
 		conn.receive()
 	})
 	input := &execInput{conn: conn}
-	exited := muster.ExecExited{Failure: "its caller is gone"}
+	exited := model.ExecExited{Failure: "its caller is gone"}
 	if err = conn.grant(execWindow); err == nil {
-		exited = run(ctx, ExecStreams{Stdin: input, Stdout: execOutput{conn, muster.ExecStdout}, Stderr: execOutput{conn, muster.ExecStderr}, Resize: sizes})
+		exited = run(ctx, ExecStreams{Stdin: input, Stdout: execOutput{conn, model.ExecStdout}, Stderr: execOutput{conn, model.ExecStderr}, Resize: sizes})
 	}
 	_ = input.Close()
 	b, _ := json.Marshal(exited) // cannot fail for numbers and strings
-	err = conn.write(muster.ExecExit, b)
+	err = conn.write(model.ExecExit, b)
 	part(ws, gone)
 	return err
 }
 
 // offerSize replaces a size that was not received yet.
-func offerSize(sizes chan muster.ExecSize, payload []byte) {
-	var size muster.ExecSize
+func offerSize(sizes chan model.ExecSize, payload []byte) {
+	var size model.ExecSize
 	if json.Unmarshal(payload, &size) != nil {
 		return
 	}
@@ -78,7 +78,7 @@ type execInput struct {
 func (i *execInput) Read(b []byte) (int, error) {
 	for len(i.rest) == 0 && !i.ended {
 		part, err := i.conn.queue.take()
-		i.rest, i.ended = part.payload, err != nil || part.kind == muster.ExecEOF
+		i.rest, i.ended = part.payload, err != nil || part.kind == model.ExecEOF
 	}
 	if len(i.rest) == 0 {
 		return 0, io.EOF

@@ -13,8 +13,8 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // session plays the server's part of a command's session, as server and agent in one.
@@ -27,8 +27,8 @@ func (s session) say(kind byte, payload string) {
 }
 
 func (s session) exit(code int) {
-	b, _ := json.Marshal(muster.ExecExited{Code: code})
-	s.say(muster.ExecExit, string(b))
+	b, _ := json.Marshal(model.ExecExited{Code: code})
+	s.say(model.ExecExit, string(b))
 }
 
 // next is the next message of a kind; empty: the client has gone.
@@ -98,21 +98,21 @@ func TestExec_StaysWhileTheServerLives(t *testing.T) {
 		says     int           // bytes at the start
 		pause    time.Duration // of who reads them
 	}{
-		"quiet":                       {muster.ExecFlowProtocol, 0, 0},
-		"quiet, an older server":      {muster.ExecProtocol, 0, 0},
-		"its output is not taken":     {muster.ExecFlowProtocol, 512 << 10, 9 * time.Minute},
-		"the same of an older server": {muster.ExecProtocol, 512 << 10, 9 * time.Minute},
+		"quiet":                       {model.ExecFlowProtocol, 0, 0},
+		"quiet, an older server":      {model.ExecProtocol, 0, 0},
+		"its output is not taken":     {model.ExecFlowProtocol, 512 << 10, 9 * time.Minute},
+		"the same of an older server": {model.ExecProtocol, 512 << 10, 9 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				api := sessions(t, func(s session) {
 					for sent := 0; sent < c.says; sent += 1 << 10 {
-						s.say(muster.ExecStdout, strings.Repeat("x", 1<<10))
+						s.say(model.ExecStdout, strings.Repeat("x", 1<<10))
 					}
 					pings(s, 30) // ten minutes
 				}, c.protocol)
-				out := &slow{pause: c.pause / max(1, time.Duration(c.says/(muster.MaxExecMessage-1)))}
-				exited, err := api.Exec(t.Context(), "i-1", muster.ExecRequest{Command: []string{"x"}}, client.ExecStreams{Stdout: out})
+				out := &slow{pause: c.pause / max(1, time.Duration(c.says/(model.MaxExecMessage-1)))}
+				exited, err := api.Exec(t.Context(), "i-1", model.ExecRequest{Command: []string{"x"}}, client.ExecStreams{Stdout: out})
 				if err != nil || exited.Code != 7 || out.Len() != c.says {
 					t.Errorf("%d bytes came, then %+v, %v", out.Len(), exited, err)
 				}
@@ -124,11 +124,11 @@ func TestExec_StaysWhileTheServerLives(t *testing.T) {
 func TestExec_LeavesASilentServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gone := make(chan struct{})
-		api := sessions(t, func(s session) { <-gone }, muster.ExecFlowProtocol)
+		api := sessions(t, func(s session) { <-gone }, model.ExecFlowProtocol)
 		began := time.Now()
-		_, err := api.Exec(t.Context(), "i-1", muster.ExecRequest{Command: []string{"x"}}, client.ExecStreams{})
+		_, err := api.Exec(t.Context(), "i-1", model.ExecRequest{Command: []string{"x"}}, client.ExecStreams{})
 		close(gone)
-		if muster.CodeOf(err) != muster.Unavailable || time.Since(began) != 50*time.Second {
+		if model.CodeOf(err) != model.Unavailable || time.Since(began) != 50*time.Second {
 			t.Errorf("after %s: %v", time.Since(began), err)
 		}
 	})
@@ -140,7 +140,7 @@ func TestServeExec_SendsWhatTheCallerTakes(t *testing.T) {
 		const window = 100_000
 		got := 0
 		api := sessions(t, func(s session) {
-			grant := func() { s.say(muster.ExecCredit, `{"bytes": 100000}`) }
+			grant := func() { s.say(model.ExecCredit, `{"bytes": 100000}`) }
 			grant()
 			for got < 10*window {
 				kind, message, err := s.ReadMessage()
@@ -148,27 +148,27 @@ func TestServeExec_SendsWhatTheCallerTakes(t *testing.T) {
 					t.Error(err)
 					return
 				}
-				if kind == websocket.BinaryMessage && message[0] == muster.ExecStdout {
+				if kind == websocket.BinaryMessage && message[0] == model.ExecStdout {
 					if got += len(message) - 1; got%window == 0 && got < 10*window {
 						for range 30 { // ten minutes
 							time.Sleep(20 * time.Second)
 							_ = s.WriteMessage(websocket.BinaryMessage, nil)
 						}
-						s.say(muster.ExecResize, `{"rows": 1, "columns": 2}`)
+						s.say(model.ExecResize, `{"rows": 1, "columns": 2}`)
 						grant()
 					}
 				}
 			}
-			s.next(muster.ExecExit)
-		}, muster.ExecFlowProtocol)
-		err := api.ServeExec(t.Context(), "s", func(ctx context.Context, streams client.ExecStreams) muster.ExecExited {
+			s.next(model.ExecExit)
+		}, model.ExecFlowProtocol)
+		err := api.ServeExec(t.Context(), "s", func(ctx context.Context, streams client.ExecStreams) model.ExecExited {
 			if _, err := io.Copy(streams.Stdout, strings.NewReader(strings.Repeat("x", 10*window))); err != nil || ctx.Err() != nil {
 				t.Errorf("writing: %v, %v", err, ctx.Err())
 			}
 			if size := <-streams.Resize; size.Columns != 2 {
 				t.Errorf("the terminal has the size %v", size)
 			}
-			return muster.ExecExited{}
+			return model.ExecExited{}
 		})
 		if err != nil || got != 10*window {
 			t.Errorf("%d bytes came: %v", got, err)

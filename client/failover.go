@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -155,7 +155,7 @@ func (c *Client) readiness(api *url.URL) readiness {
 	defer response.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(response.Body, 4<<10)) // also so that the connection is used again
 	if response.StatusCode == http.StatusServiceUnavailable {
-		return readiness{api: api, reason: muster.Printable(strings.TrimSpace(string(body)), muster.MaxReasonBytes)}
+		return readiness{api: api, reason: model.Printable(strings.TrimSpace(string(body)), model.MaxReasonBytes)}
 	}
 	return readiness{api: api, ready: response.StatusCode == http.StatusOK}
 }
@@ -203,7 +203,7 @@ func (c *Client) sendToAny(request *http.Request) (*http.Response, error) {
 		case err == nil || stay.Err() == nil:
 			return response, err
 		case sent || moves == len(known) || !rewind(request):
-			return nil, &muster.Error{Code: muster.Unavailable, Err: err, Message: "the server at " + request.URL.Host +
+			return nil, &model.Error{Code: model.Unavailable, Err: err, Message: "the server at " + request.URL.Host +
 				" was lost during the request, which may or may not have happened; another server answers now"}
 		}
 	}

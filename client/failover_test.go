@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -34,7 +34,7 @@ func (s *oneOfTwo) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		<-r.Context().Done()
 		return
 	}
-	w.Header().Set(muster.ServersHeader, *s.names)
+	w.Header().Set(model.ServersHeader, *s.names)
 	fmt.Fprint(w, `{"data":{"removeServer":{"revision":1}}}`)
 }
 
@@ -79,7 +79,7 @@ func TestFailover(t *testing.T) {
 		a, b, c := pair(t, client.Options{Timeout: time.Minute})
 		a.frozen.Store(true)
 		err := c.RemoveServer(t.Context(), "x")
-		if muster.CodeOf(err) != muster.Unavailable || b.mutations.Load() != 0 || !strings.HasPrefix(c.URL(), b.URL) {
+		if model.CodeOf(err) != model.Unavailable || b.mutations.Load() != 0 || !strings.HasPrefix(c.URL(), b.URL) {
 			t.Errorf("%v, after %d calls of the second server, at %s", err, b.mutations.Load(), c.URL())
 		}
 	})
@@ -89,7 +89,7 @@ func TestFailover(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
 		err := c.RemoveServer(ctx, "x")
-		if muster.CodeOf(err) != muster.Unavailable || !strings.Contains(err.Error(), "still working on the call") {
+		if model.CodeOf(err) != model.Unavailable || !strings.Contains(err.Error(), "still working on the call") {
 			t.Error(err)
 		}
 	})

@@ -14,8 +14,8 @@ import (
 	"github.com/vektah/gqlparser/v2/validator"
 	"github.com/vektah/gqlparser/v2/validator/rules"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // upgradable validates documents and variables with a schema that a test can replace.
@@ -58,11 +58,11 @@ func TestClient_UsesFeaturesAsSoonAsTheServerIsUpgraded(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	_, err = c.RegisterNode(t.Context(), muster.RegisterNodeInput{Role: muster.Compute, Features: muster.Features()})
+	_, err = c.RegisterNode(t.Context(), model.RegisterNodeInput{Role: model.Compute, Features: model.Features()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = c.LaunchInstance(t.Context(), muster.LaunchInstanceInput{Type: muster.Nano, CPULimit: 150})
+	_, err = c.LaunchInstance(t.Context(), model.LaunchInstanceInput{Type: model.Nano, CPULimit: 150})
 	if err == nil || !strings.Contains(err.Error(), "cpuLimit: the server is older than this client") {
 		t.Errorf("a launch with a newer field returned %v", err)
 	}
@@ -70,8 +70,8 @@ func TestClient_UsesFeaturesAsSoonAsTheServerIsUpgraded(t *testing.T) {
 		if upgraded {
 			s.schema.Store(gqlparser.MustLoadSchema(&ast.Source{Input: read(t, "../schema.graphqls")}))
 		}
-		_, err := c.ReportInstances(t.Context(), muster.ReportInstancesInput{Features: muster.Features()})
-		if err != nil || strings.Contains(s.accepted.Load().(string), muster.FeatureUploads) != upgraded {
+		_, err := c.ReportInstances(t.Context(), model.ReportInstancesInput{Features: model.Features()})
+		if err != nil || strings.Contains(s.accepted.Load().(string), model.FeatureUploads) != upgraded {
 			t.Errorf("upgraded %t: the report was %s: %v", upgraded, s.accepted.Load(), err)
 		}
 		_, err = c.Assignments(t.Context(), "n-1", 1)

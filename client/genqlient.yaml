@@ -16,209 +16,209 @@ bindings:
   Cursor:
     type: string
   Map:
-    type: github.com/muster-cloud/muster.Map
+    type: github.com/muster-cloud/muster/model.Map
   Int64:
     type: int64
   Bytes:
     type: "[]byte"
   AnswerAgentRequestInput:
-    type: github.com/muster-cloud/muster.AgentAnswerInput
+    type: github.com/muster-cloud/muster/model.AgentAnswerInput
   AgentRequest:
-    type: github.com/muster-cloud/muster.AgentRequest
+    type: github.com/muster-cloud/muster/model.AgentRequest
   LogPiece:
-    type: github.com/muster-cloud/muster.LogPiece
+    type: github.com/muster-cloud/muster/model.LogPiece
   Backup:
-    type: github.com/muster-cloud/muster.Backup
+    type: github.com/muster-cloud/muster/model.Backup
   Usage:
-    type: github.com/muster-cloud/muster.Usage
+    type: github.com/muster-cloud/muster/model.Usage
   DegradedReason:
-    type: github.com/muster-cloud/muster.DegradedReason
+    type: github.com/muster-cloud/muster/model.DegradedReason
   NodeCondition:
-    type: github.com/muster-cloud/muster.NodeCondition
+    type: github.com/muster-cloud/muster/model.NodeCondition
   NodeRole:
-    type: github.com/muster-cloud/muster.NodeRole
+    type: github.com/muster-cloud/muster/model.NodeRole
   NodeStatus:
-    type: github.com/muster-cloud/muster.NodeStatus
+    type: github.com/muster-cloud/muster/model.NodeStatus
   InstanceStatus:
-    type: github.com/muster-cloud/muster.InstanceStatus
+    type: github.com/muster-cloud/muster/model.InstanceStatus
   InstanceType:
-    type: github.com/muster-cloud/muster.InstanceType
+    type: github.com/muster-cloud/muster/model.InstanceType
   DesiredStatus:
-    type: github.com/muster-cloud/muster.DesiredStatus
+    type: github.com/muster-cloud/muster/model.DesiredStatus
   ChangeKind:
-    type: github.com/muster-cloud/muster.ChangeKind
+    type: github.com/muster-cloud/muster/model.ChangeKind
   EventType:
-    type: github.com/muster-cloud/muster.EventType
+    type: github.com/muster-cloud/muster/model.EventType
   HealthStatus:
-    type: github.com/muster-cloud/muster.HealthStatus
+    type: github.com/muster-cloud/muster/model.HealthStatus
   ConditionName:
-    type: github.com/muster-cloud/muster.ConditionName
+    type: github.com/muster-cloud/muster/model.ConditionName
   ConditionStatus:
-    type: github.com/muster-cloud/muster.ConditionStatus
+    type: github.com/muster-cloud/muster/model.ConditionStatus
   Capacity:
-    type: github.com/muster-cloud/muster.Capacity
+    type: github.com/muster-cloud/muster/model.Capacity
   NodeFilter:
-    type: github.com/muster-cloud/muster.NodeFilter
+    type: github.com/muster-cloud/muster/model.NodeFilter
   InstanceFilter:
-    type: github.com/muster-cloud/muster.InstanceFilter
+    type: github.com/muster-cloud/muster/model.InstanceFilter
   HealthFilter:
-    type: github.com/muster-cloud/muster.HealthFilter
+    type: github.com/muster-cloud/muster/model.HealthFilter
   RegisterNodeInput:
-    type: github.com/muster-cloud/muster.RegisterNodeInput
+    type: github.com/muster-cloud/muster/model.RegisterNodeInput
   JoinNodeInput:
-    type: github.com/muster-cloud/muster.JoinNodeInput
+    type: github.com/muster-cloud/muster/model.JoinNodeInput
   HeartbeatInput:
-    type: github.com/muster-cloud/muster.HeartbeatInput
+    type: github.com/muster-cloud/muster/model.HeartbeatInput
   ReportInstancesInput:
-    type: github.com/muster-cloud/muster.ReportInstancesInput
+    type: github.com/muster-cloud/muster/model.ReportInstancesInput
   VolumeMount:
-    type: github.com/muster-cloud/muster.VolumeMount
+    type: github.com/muster-cloud/muster/model.VolumeMount
   Refusal:
-    type: github.com/muster-cloud/muster.Refusal
+    type: github.com/muster-cloud/muster/model.Refusal
   LaunchInstanceInput:
-    type: github.com/muster-cloud/muster.LaunchInstanceInput
+    type: github.com/muster-cloud/muster/model.LaunchInstanceInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalLaunchInstanceInput
   DrainNodeInput:
-    type: github.com/muster-cloud/muster.DrainNodeInput
+    type: github.com/muster-cloud/muster/model.DrainNodeInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalDrainNodeInput
   LabelNodeInput:
-    type: github.com/muster-cloud/muster.LabelInput
+    type: github.com/muster-cloud/muster/model.LabelInput
   LabelInstanceInput:
-    type: github.com/muster-cloud/muster.LabelInput
+    type: github.com/muster-cloud/muster/model.LabelInput
   HeartbeatPayload:
-    type: github.com/muster-cloud/muster.Beat
+    type: github.com/muster-cloud/muster/model.Beat
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalBeat
   Assignments:
-    type: github.com/muster-cloud/muster.Assignments
+    type: github.com/muster-cloud/muster/model.Assignments
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalAssignments
   FeedFinding:
-    type: github.com/muster-cloud/muster.FeedFinding
+    type: github.com/muster-cloud/muster/model.FeedFinding
   EntryStatus:
-    type: github.com/muster-cloud/muster.EntryStatus
+    type: github.com/muster-cloud/muster/model.EntryStatus
   RegistrationFilter:
-    type: github.com/muster-cloud/muster.RegistrationFilter
+    type: github.com/muster-cloud/muster/model.RegistrationFilter
   RegisterInput:
-    type: github.com/muster-cloud/muster.RegisterInput
+    type: github.com/muster-cloud/muster/model.RegisterInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalRegisterInput
   DeregisterInput:
-    type: github.com/muster-cloud/muster.DeregisterInput
+    type: github.com/muster-cloud/muster/model.DeregisterInput
   ServiceStatus:
-    type: github.com/muster-cloud/muster.ServiceStatus
+    type: github.com/muster-cloud/muster/model.ServiceStatus
   ServiceHealth:
-    type: github.com/muster-cloud/muster.ServiceHealth
+    type: github.com/muster-cloud/muster/model.ServiceHealth
   ServiceFilter:
-    type: github.com/muster-cloud/muster.ServiceFilter
+    type: github.com/muster-cloud/muster/model.ServiceFilter
   CheckStatus:
-    type: github.com/muster-cloud/muster.CheckStatus
+    type: github.com/muster-cloud/muster/model.CheckStatus
   Published:
-    type: github.com/muster-cloud/muster.Published
+    type: github.com/muster-cloud/muster/model.Published
   Check:
-    type: github.com/muster-cloud/muster.Check
+    type: github.com/muster-cloud/muster/model.Check
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalCheck
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalCheck
   CheckResult:
-    type: github.com/muster-cloud/muster.CheckResult
+    type: github.com/muster-cloud/muster/model.CheckResult
   RestartPolicy:
-    type: github.com/muster-cloud/muster.RestartPolicy
+    type: github.com/muster-cloud/muster/model.RestartPolicy
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalRestartPolicy
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalRestartPolicy
   RegistrationSpec:
-    type: github.com/muster-cloud/muster.RegistrationSpec
+    type: github.com/muster-cloud/muster/model.RegistrationSpec
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalRegistrationSpec
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalRegistrationSpec
   DeployServiceInput:
-    type: github.com/muster-cloud/muster.DeployServiceInput
+    type: github.com/muster-cloud/muster/model.DeployServiceInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalDeployServiceInput
   RegisterServiceInput:
-    type: github.com/muster-cloud/muster.RegisterServiceInput
+    type: github.com/muster-cloud/muster/model.RegisterServiceInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalRegisterServiceInput
   ReportCheckInput:
-    type: github.com/muster-cloud/muster.ReportCheckInput
+    type: github.com/muster-cloud/muster/model.ReportCheckInput
   PeerChanges:
-    type: github.com/muster-cloud/muster.PeerChanges
+    type: github.com/muster-cloud/muster/model.PeerChanges
   Peers:
-    type: github.com/muster-cloud/muster.Peers
+    type: github.com/muster-cloud/muster/model.Peers
   Role:
-    type: github.com/muster-cloud/muster.Role
+    type: github.com/muster-cloud/muster/model.Role
   KeyStatus:
-    type: github.com/muster-cloud/muster.KeyStatus
+    type: github.com/muster-cloud/muster/model.KeyStatus
   KeyScope:
-    type: github.com/muster-cloud/muster.KeyScope
+    type: github.com/muster-cloud/muster/model.KeyScope
   CreateAccessKeyInput:
-    type: github.com/muster-cloud/muster.CreateAccessKeyInput
+    type: github.com/muster-cloud/muster/model.CreateAccessKeyInput
   CreateJoinTokenInput:
-    type: github.com/muster-cloud/muster.CreateJoinTokenInput
+    type: github.com/muster-cloud/muster/model.CreateJoinTokenInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalCreateJoinTokenInput
   AuditFilter:
-    type: github.com/muster-cloud/muster.AuditFilter
+    type: github.com/muster-cloud/muster/model.AuditFilter
   ImagePort:
-    type: github.com/muster-cloud/muster.ImagePort
+    type: github.com/muster-cloud/muster/model.ImagePort
   ImageTag:
-    type: github.com/muster-cloud/muster.ImageTag
+    type: github.com/muster-cloud/muster/model.ImageTag
   LoginRegistryInput:
-    type: github.com/muster-cloud/muster.RegistryLogin
+    type: github.com/muster-cloud/muster/model.RegistryLogin
   AppStatus:
-    type: github.com/muster-cloud/muster.AppStatus
+    type: github.com/muster-cloud/muster/model.AppStatus
   ReleaseStatus:
-    type: github.com/muster-cloud/muster.ReleaseStatus
+    type: github.com/muster-cloud/muster/model.ReleaseStatus
   AppFilter:
-    type: github.com/muster-cloud/muster.AppFilter
+    type: github.com/muster-cloud/muster/model.AppFilter
   AppPlan:
-    type: github.com/muster-cloud/muster.AppPlan
+    type: github.com/muster-cloud/muster/model.AppPlan
   FieldChange:
-    type: github.com/muster-cloud/muster.FieldChange
+    type: github.com/muster-cloud/muster/model.FieldChange
   Replica:
-    type: github.com/muster-cloud/muster.Replica
+    type: github.com/muster-cloud/muster/model.Replica
   ScaleAppInput:
-    type: github.com/muster-cloud/muster.ScaleAppInput
+    type: github.com/muster-cloud/muster/model.ScaleAppInput
   RollbackAppInput:
-    type: github.com/muster-cloud/muster.RollbackAppInput
+    type: github.com/muster-cloud/muster/model.RollbackAppInput
   RestartAppInput:
-    type: github.com/muster-cloud/muster.RestartAppInput
+    type: github.com/muster-cloud/muster/model.RestartAppInput
   DeployAppInput:
-    type: github.com/muster-cloud/muster.DeployAppInput
+    type: github.com/muster-cloud/muster/model.DeployAppInput
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalDeployAppInput
   Severity:
-    type: github.com/muster-cloud/muster.Severity
+    type: github.com/muster-cloud/muster/model.Severity
   Remedy:
-    type: github.com/muster-cloud/muster.Remedy
+    type: github.com/muster-cloud/muster/model.Remedy
   Move:
-    type: github.com/muster-cloud/muster.Move
+    type: github.com/muster-cloud/muster/model.Move
   RestoreVolumeInput:
-    type: github.com/muster-cloud/muster.RestoreVolumeInput
+    type: github.com/muster-cloud/muster/model.RestoreVolumeInput
   RecoverAppInput:
-    type: github.com/muster-cloud/muster.RecoverAppInput
+    type: github.com/muster-cloud/muster/model.RecoverAppInput
   JobVolume:
-    type: github.com/muster-cloud/muster.JobVolume
+    type: github.com/muster-cloud/muster/model.JobVolume
   VolumeBackup:
-    type: github.com/muster-cloud/muster.VolumeBackup
+    type: github.com/muster-cloud/muster/model.VolumeBackup
   KeptVolume:
-    type: github.com/muster-cloud/muster.KeptVolume
+    type: github.com/muster-cloud/muster/model.KeptVolume
   VolumeJobKind:
-    type: github.com/muster-cloud/muster.VolumeJobKind
+    type: github.com/muster-cloud/muster/model.VolumeJobKind
   VolumeJobStatus:
-    type: github.com/muster-cloud/muster.VolumeJobStatus
+    type: github.com/muster-cloud/muster/model.VolumeJobStatus
   VolumeJob:
-    type: github.com/muster-cloud/muster.VolumeJob
+    type: github.com/muster-cloud/muster/model.VolumeJob
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalVolumeJob
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalVolumeJob
   VolumeRecord:
-    type: github.com/muster-cloud/muster.VolumeRecord
+    type: github.com/muster-cloud/muster/model.VolumeRecord
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalVolumeRecord
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalVolumeRecord
   BackupPolicy:
-    type: github.com/muster-cloud/muster.BackupPolicy
+    type: github.com/muster-cloud/muster/model.BackupPolicy
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalBackupPolicy
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalBackupPolicy
   Verification:
-    type: github.com/muster-cloud/muster.Verification
+    type: github.com/muster-cloud/muster/model.Verification
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalVerification
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalVerification
   Warning:
-    type: github.com/muster-cloud/muster.Warning
+    type: github.com/muster-cloud/muster/model.Warning
   PlannedVolume:
-    type: github.com/muster-cloud/muster.PlannedVolume
+    type: github.com/muster-cloud/muster/model.PlannedVolume
   VolumeStatus:
-    type: github.com/muster-cloud/muster.VolumeStatus
+    type: github.com/muster-cloud/muster/model.VolumeStatus
   AcceptVolumeInput:
-    type: github.com/muster-cloud/muster.AcceptVolumeInput
+    type: github.com/muster-cloud/muster/model.AcceptVolumeInput

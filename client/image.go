@@ -17,8 +17,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for images.
@@ -44,7 +44,7 @@ func (c *Client) Image(ctx context.Context, name string) (*Image, error) {
 }
 
 // Images returns a page of the server's images, sorted by name.
-func (c *Client) Images(ctx context.Context, page muster.PageInput) (*ImageConnection, error) {
+func (c *Client) Images(ctx context.Context, page model.PageInput) (*ImageConnection, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*ImageConnection, error) {
 		answer, err := operations.ListImages(ctx, api, page.First, page.After)
 		if err != nil {
@@ -56,7 +56,7 @@ func (c *Client) Images(ctx context.Context, page muster.PageInput) (*ImageConne
 
 // AllImages iterates over the server's images. It ends after the first error.
 func (c *Client) AllImages(ctx context.Context) iter.Seq2[*Image, error] {
-	return all(func(page muster.PageInput) ([]*Image, PageInfo, error) {
+	return all(func(page model.PageInput) ([]*Image, PageInfo, error) {
 		answer, err := c.Images(ctx, page)
 		if err != nil {
 			return nil, PageInfo{}, err
@@ -88,7 +88,7 @@ func (c *Client) ImportImage(ctx context.Context, name, source string, body io.R
 	noted := &noting{from: body, sum: sha256.New(), trailer: http.Header{contentDigest: nil}}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPut, at.String(), noted)
 	if err != nil {
-		return nil, muster.InvalidField("name", "%q cannot be one: %v", name, err)
+		return nil, model.InvalidField("name", "%q cannot be one: %v", name, err)
 	}
 	request.Header.Set("Content-Type", "application/octet-stream")
 	request.Trailer = noted.trailer
@@ -146,7 +146,7 @@ func (n *noting) failure() error {
 func (c *Client) OpenImage(ctx context.Context, digest string, offset int64) (io.ReadCloser, int64, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.beside("images", "blobs", digest).String(), nil)
 	if err != nil {
-		return nil, 0, muster.InvalidField("digest", "%q cannot be one: %v", digest, err)
+		return nil, 0, model.InvalidField("digest", "%q cannot be one: %v", digest, err)
 	}
 	if offset > 0 {
 		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", offset))
@@ -168,6 +168,6 @@ func (c *Client) OpenImage(ctx context.Context, digest string, offset int64) (io
 // notPart returns the error for a response that ignores the requested range.
 func (c *Client) notPart(response *http.Response) error {
 	_ = response.Body.Close()
-	return &muster.Error{Code: muster.Internal, Message: c.address().Host + " answered " +
+	return &model.Error{Code: model.Internal, Message: c.address().Host + " answered " +
 		strconv.Itoa(response.StatusCode) + " where it should send a part: check the URL"}
 }

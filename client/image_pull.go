@@ -6,8 +6,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for OCI images and their registries.
@@ -18,7 +18,7 @@ type (
 
 // PullImage starts a pull or continues to wait for it, and returns its progress. Repeat the call with the ID of the
 // result until that has an Image. It makes one attempt.
-func (c *Client) PullImage(ctx context.Context, in muster.PullImageInput) (*ImagePull, error) {
+func (c *Client) PullImage(ctx context.Context, in model.PullImageInput) (*ImagePull, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*ImagePull, error) {
 		answer, err := operations.PullImage(ctx, api, in.Reference, in.Name, in.ID, in.Wait)
 		if err != nil || answer.PullImage == nil {
@@ -29,8 +29,8 @@ func (c *Client) PullImage(ctx context.Context, in muster.PullImageInput) (*Imag
 }
 
 // ImageTag returns the present state of the tag from which an image was pulled. NOT_FOUND: it was not pulled by a tag.
-func (c *Client) ImageTag(ctx context.Context, name string) (*muster.ImageTag, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*muster.ImageTag, error) {
+func (c *Client) ImageTag(ctx context.Context, name string) (*model.ImageTag, error) {
+	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*model.ImageTag, error) {
 		answer, err := operations.ReadImageTag(ctx, api, name)
 		if err != nil {
 			return nil, err
@@ -67,7 +67,7 @@ func (c *Client) RegistryLogins(ctx context.Context) ([]RegistryLogin, error) {
 }
 
 // LoginRegistry stores the settings of an OCI registry on the server, if the registry accepts them.
-func (c *Client) LoginRegistry(ctx context.Context, login muster.RegistryLogin) (*RegistryLogin, error) {
+func (c *Client) LoginRegistry(ctx context.Context, login model.RegistryLogin) (*RegistryLogin, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*RegistryLogin, error) {
 		answer, err := operations.LoginRegistry(ctx, api, login)
 		if err != nil || answer.LoginRegistry == nil {
@@ -90,6 +90,6 @@ func (c *Client) LogoutRegistry(ctx context.Context, host string) (*RegistryLogi
 
 // isOfPull reports whether an error concerns a pull that continues or has failed, and not the server.
 func isOfPull(err error) bool {
-	known, ok := errors.AsType[*muster.Error](err)
+	known, ok := errors.AsType[*model.Error](err)
 	return ok && (known.Details["pulling"] != nil || known.Details["registry"] != nil)
 }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for instances.
@@ -21,7 +21,7 @@ type (
 )
 
 // Instance returns an instance by id or name. NOT_FOUND: there is none; CONFLICT: several have the name.
-func (c *Client) Instance(ctx context.Context, id muster.InstanceID) (*Instance, error) {
+func (c *Client) Instance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
 		answer, err := operations.InstanceByID(ctx, api, string(id))
 		if err != nil {
@@ -35,7 +35,7 @@ func (c *Client) Instance(ctx context.Context, id muster.InstanceID) (*Instance,
 }
 
 // Instances returns a page of instances, sorted by number. A nil filter matches all.
-func (c *Client) Instances(ctx context.Context, filter *muster.InstanceFilter, page muster.PageInput) (*InstanceConnection, error) {
+func (c *Client) Instances(ctx context.Context, filter *model.InstanceFilter, page model.PageInput) (*InstanceConnection, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*InstanceConnection, error) {
 		answer, err := operations.ListInstances(ctx, api, filter, page.First, page.After)
 		if err != nil {
@@ -46,8 +46,8 @@ func (c *Client) Instances(ctx context.Context, filter *muster.InstanceFilter, p
 }
 
 // AllInstances iterates over the matching instances. It ends after the first error.
-func (c *Client) AllInstances(ctx context.Context, filter *muster.InstanceFilter) iter.Seq2[*Instance, error] {
-	return all(func(page muster.PageInput) ([]*Instance, PageInfo, error) {
+func (c *Client) AllInstances(ctx context.Context, filter *model.InstanceFilter) iter.Seq2[*Instance, error] {
+	return all(func(page model.PageInput) ([]*Instance, PageInfo, error) {
 		answer, err := c.Instances(ctx, filter, page)
 		if err != nil {
 			return nil, PageInfo{}, err
@@ -71,7 +71,7 @@ func (c *Client) InstanceTypes(ctx context.Context) ([]InstanceTypeInfo, error) 
 
 // LaunchInstance creates an instance and returns while it is being provisioned. If input has no RequestID, the client
 // sets one, so that the call can be retried safely while the server is UNAVAILABLE.
-func (c *Client) LaunchInstance(ctx context.Context, input muster.LaunchInstanceInput) (*Instance, error) {
+func (c *Client) LaunchInstance(ctx context.Context, input model.LaunchInstanceInput) (*Instance, error) {
 	if input.RequestID == "" {
 		input.RequestID = rand.Text()
 	}
@@ -85,7 +85,7 @@ func (c *Client) LaunchInstance(ctx context.Context, input muster.LaunchInstance
 }
 
 // StartInstance starts an instance that is STOPPED or FAILED.
-func (c *Client) StartInstance(ctx context.Context, id muster.InstanceID) (*Instance, error) {
+func (c *Client) StartInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
 		answer, err := operations.StartInstance(ctx, api, string(id))
 		if err != nil || answer.StartInstance == nil {
@@ -96,7 +96,7 @@ func (c *Client) StartInstance(ctx context.Context, id muster.InstanceID) (*Inst
 }
 
 // StopInstance stops an instance. It keeps its id and its disk.
-func (c *Client) StopInstance(ctx context.Context, id muster.InstanceID) (*Instance, error) {
+func (c *Client) StopInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
 		answer, err := operations.StopInstance(ctx, api, string(id))
 		if err != nil || answer.StopInstance == nil {
@@ -107,7 +107,7 @@ func (c *Client) StopInstance(ctx context.Context, id muster.InstanceID) (*Insta
 }
 
 // RestartInstance restarts an instance with a new generation.
-func (c *Client) RestartInstance(ctx context.Context, id muster.InstanceID) (*Instance, error) {
+func (c *Client) RestartInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
 		answer, err := operations.RestartInstance(ctx, api, string(id))
 		if err != nil || answer.RestartInstance == nil {
@@ -118,7 +118,7 @@ func (c *Client) RestartInstance(ctx context.Context, id muster.InstanceID) (*In
 }
 
 // TerminateInstance terminates an instance and deletes its disk.
-func (c *Client) TerminateInstance(ctx context.Context, id muster.InstanceID) (*Instance, error) {
+func (c *Client) TerminateInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
 		answer, err := operations.TerminateInstance(ctx, api, string(id))
 		if err != nil || answer.TerminateInstance == nil {
@@ -129,7 +129,7 @@ func (c *Client) TerminateInstance(ctx context.Context, id muster.InstanceID) (*
 }
 
 // AdoptInstance manages an UNKNOWN instance in its current state.
-func (c *Client) AdoptInstance(ctx context.Context, id muster.InstanceID) (*Instance, error) {
+func (c *Client) AdoptInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
 		answer, err := operations.AdoptInstance(ctx, api, string(id))
 		if err != nil || answer.AdoptInstance == nil {
@@ -140,7 +140,7 @@ func (c *Client) AdoptInstance(ctx context.Context, id muster.InstanceID) (*Inst
 }
 
 // LabelInstance changes labels of an instance.
-func (c *Client) LabelInstance(ctx context.Context, input muster.LabelInput) (*Instance, error) {
+func (c *Client) LabelInstance(ctx context.Context, input model.LabelInput) (*Instance, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
 		answer, err := operations.LabelInstance(ctx, api, input)
 		if err != nil || answer.LabelInstance == nil {

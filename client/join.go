@@ -7,8 +7,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // ServerTime returns the server's time in whole seconds. It sends no access key.
@@ -34,24 +34,24 @@ func (c *Client) ServerTime(ctx context.Context) (time.Time, error) {
 // JoinNode exchanges the client's join token for a node's uid, access key and certificate. A repeated call with the
 // same private key returns the same node. It returns FORBIDDEN if the token was used, and ALREADY_EXISTS if another
 // machine has the name.
-func (c *Client) JoinNode(ctx context.Context, input muster.JoinNodeInput) (*muster.Joined, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*muster.Joined, error) {
+func (c *Client) JoinNode(ctx context.Context, input model.JoinNodeInput) (*model.Joined, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*model.Joined, error) {
 		answer, err := operations.JoinNode(ctx, api, input)
 		if err != nil || answer.JoinNode == nil {
 			return nil, err
 		}
 		j := answer.JoinNode
-		return &muster.Joined{NodeUID: muster.NodeUID(j.NodeUid), Key: j.Key, Certificate: j.Certificate, CA: j.Ca, Revision: j.Revision}, nil
+		return &model.Joined{NodeUID: model.NodeUID(j.NodeUid), Key: j.Key, Certificate: j.Certificate, CA: j.Ca, Revision: j.Revision}, nil
 	})
 }
 
 // RenewCertificate returns a new certificate for the node whose key the client uses.
-func (c *Client) RenewCertificate(ctx context.Context, csr string) (*muster.Certificates, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*muster.Certificates, error) {
+func (c *Client) RenewCertificate(ctx context.Context, csr string) (*model.Certificates, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*model.Certificates, error) {
 		answer, err := operations.RenewCertificate(ctx, api, csr)
 		if err != nil || answer.RenewCertificate == nil {
 			return nil, err
 		}
-		return &muster.Certificates{Certificate: answer.RenewCertificate.Certificate, CA: answer.RenewCertificate.Ca}, nil
+		return &model.Certificates{Certificate: answer.RenewCertificate.Certificate, CA: answer.RenewCertificate.Ca}, nil
 	})
 }

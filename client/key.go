@@ -7,8 +7,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for access keys. Text is the secret key. It is returned only once.
@@ -31,7 +31,7 @@ func (c *Client) Whoami(ctx context.Context) (*AccessKey, error) {
 }
 
 // AccessKeys returns a page of access keys, sorted by number.
-func (c *Client) AccessKeys(ctx context.Context, page muster.PageInput) (*AccessKeyConnection, error) {
+func (c *Client) AccessKeys(ctx context.Context, page model.PageInput) (*AccessKeyConnection, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*AccessKeyConnection, error) {
 		answer, err := operations.ListAccessKeys(ctx, api, page.First, page.After)
 		if err != nil {
@@ -43,7 +43,7 @@ func (c *Client) AccessKeys(ctx context.Context, page muster.PageInput) (*Access
 
 // AllAccessKeys iterates over the access keys. It ends after the first error.
 func (c *Client) AllAccessKeys(ctx context.Context) iter.Seq2[*AccessKey, error] {
-	return all(func(page muster.PageInput) ([]*AccessKey, PageInfo, error) {
+	return all(func(page model.PageInput) ([]*AccessKey, PageInfo, error) {
 		answer, err := c.AccessKeys(ctx, page)
 		if err != nil {
 			return nil, PageInfo{}, err
@@ -58,7 +58,7 @@ func (c *Client) AllAccessKeys(ctx context.Context) iter.Seq2[*AccessKey, error]
 
 // CreateAccessKey creates a key. It is not retried, because a repeated request with the same requestId returns the key
 // without its text. After UNAVAILABLE, look for the key in the list.
-func (c *Client) CreateAccessKey(ctx context.Context, input muster.CreateAccessKeyInput) (*CreatedKey, error) {
+func (c *Client) CreateAccessKey(ctx context.Context, input model.CreateAccessKeyInput) (*CreatedKey, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*CreatedKey, error) {
 		answer, err := operations.CreateAccessKey(ctx, api, input)
 		if err != nil {
@@ -69,7 +69,7 @@ func (c *Client) CreateAccessKey(ctx context.Context, input muster.CreateAccessK
 }
 
 // RevokeAccessKey revokes a key permanently and closes its connections.
-func (c *Client) RevokeAccessKey(ctx context.Context, id muster.KeyID) (*AccessKey, error) {
+func (c *Client) RevokeAccessKey(ctx context.Context, id model.KeyID) (*AccessKey, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*AccessKey, error) {
 		answer, err := operations.RevokeAccessKey(ctx, api, string(id))
 		if err != nil || answer.RevokeAccessKey == nil {
@@ -80,7 +80,7 @@ func (c *Client) RevokeAccessKey(ctx context.Context, id muster.KeyID) (*AccessK
 }
 
 // RotateAccessKey gives a key a new secret. The old one stays valid for overlap.
-func (c *Client) RotateAccessKey(ctx context.Context, id muster.KeyID, overlap time.Duration) (*RotatedKey, error) {
+func (c *Client) RotateAccessKey(ctx context.Context, id model.KeyID, overlap time.Duration) (*RotatedKey, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*RotatedKey, error) {
 		answer, err := operations.RotateAccessKey(ctx, api, string(id), &overlap)
 		if err != nil {

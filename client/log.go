@@ -8,8 +8,8 @@ import (
 	"github.com/Khan/genqlient/graphql"
 	"github.com/cenkalti/backoff/v5"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // LogOptions select a part of a log. The zero value selects everything that is retained.
@@ -25,12 +25,12 @@ type LogOptions struct {
 // InstanceLogs passes the console output of an instance to each and returns nil at its end. It reads no further while
 // each runs. After a lost connection or while the node is away, it resumes without missing or repeating output that the
 // node still has: with Follow until it succeeds, otherwise for a few attempts.
-func (c *Client) InstanceLogs(ctx context.Context, id muster.InstanceID, o LogOptions, each func(muster.LogPiece) error) error {
+func (c *Client) InstanceLogs(ctx context.Context, id model.InstanceID, o LogOptions, each func(model.LogPiece) error) error {
 	return c.readLog(ctx, &logReader{name: "InstanceLogs", document: operations.InstanceLogs_Operation, id: string(id), options: o, each: each})
 }
 
 // ServiceLogs is like InstanceLogs for the standard output and error of a service.
-func (c *Client) ServiceLogs(ctx context.Context, id muster.ServiceID, o LogOptions, each func(muster.LogPiece) error) error {
+func (c *Client) ServiceLogs(ctx context.Context, id model.ServiceID, o LogOptions, each func(model.LogPiece) error) error {
 	return c.readLog(ctx, &logReader{name: "ServiceLogs", document: operations.ServiceLogs_Operation, id: string(id), options: o, each: each})
 }
 
@@ -75,7 +75,7 @@ type logReader struct {
 	document string
 	id       string
 	options  LogOptions
-	each     func(muster.LogPiece) error
+	each     func(model.LogPiece) error
 }
 
 // connection reads from one connection. It returns nil at the end of the log, and a *lostError if a new connection can
@@ -87,7 +87,7 @@ func (l *logReader) connection(ctx context.Context) error {
 	} else if l.options.Tail != nil {
 		variables["tail"] = *l.options.Tail
 	}
-	return pull(ctx, l.client, operation{l.name, l.document, variables, ""}, func(piece *muster.LogPiece) error {
+	return pull(ctx, l.client, operation{l.name, l.document, variables, ""}, func(piece *model.LogPiece) error {
 		if err := l.each(*piece); err != nil {
 			return &callbackError{err}
 		}
@@ -100,7 +100,7 @@ func (l *logReader) connection(ctx context.Context) error {
 type operation struct {
 	name, document string
 	variables      map[string]any
-	beatsOf        muster.NodeUID // whose heartbeats its connection carries; empty: none
+	beatsOf        model.NodeUID // whose heartbeats its connection carries; empty: none
 }
 
 // pull subscribes on a separate connection and calls each for every result. It returns nil when the subscription is
@@ -133,10 +133,10 @@ func pull[T any](ctx context.Context, c *Client, what operation, each func(*T) e
 
 // AgentRequests passes the server's requests for a node's agent to each, over one connection. It returns UNAVAILABLE if
 // the connection fails, and UNKNOWN_NODE if the node has to register again. Meanwhile Heartbeat uses that connection.
-func (c *Client) AgentRequests(ctx context.Context, uid muster.NodeUID, incarnation int64, each func(muster.AgentRequest)) error {
+func (c *Client) AgentRequests(ctx context.Context, uid model.NodeUID, incarnation int64, each func(model.AgentRequest)) error {
 	variables := map[string]any{"uid": uid, "incarnation": incarnation}
 	what := operation{"AgentRequests", operations.AgentRequests_Operation, variables, uid}
-	err := pull(ctx, c, what, func(request *muster.AgentRequest) error {
+	err := pull(ctx, c, what, func(request *model.AgentRequest) error {
 		each(*request)
 		return nil
 	})
@@ -144,13 +144,13 @@ func (c *Client) AgentRequests(ctx context.Context, uid muster.NodeUID, incarnat
 		return loss.err
 	}
 	if err == nil {
-		return muster.Errorf(muster.Unavailable, "%s ended the stream of requests", c.address())
+		return model.Errorf(model.Unavailable, "%s ended the stream of requests", c.address())
 	}
 	return err
 }
 
 // AnswerAgentRequest sends the response to such a request. wanted reports whether the requester still waited for it.
-func (c *Client) AnswerAgentRequest(ctx context.Context, input muster.AgentAnswerInput) (wanted bool, err error) {
+func (c *Client) AnswerAgentRequest(ctx context.Context, input model.AgentAnswerInput) (wanted bool, err error) {
 	answer, err := once(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.AnswerAgentRequestAnswerAgentRequestAnswerAgentRequestPayload, error) {
 		answer, err := operations.AnswerAgentRequest(ctx, api, input)
 		if err != nil {

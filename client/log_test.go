@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func (p *peer) piece(text, place string) {
@@ -36,7 +36,7 @@ func TestInstanceLogs_ResumesAfterTheLastPiece(t *testing.T) {
 		)
 		text, losses, tail := "", 0, 5
 		o := client.LogOptions{Follow: true, Tail: &tail, OnDisconnect: func(error, time.Duration) { losses++ }}
-		err := c.InstanceLogs(t.Context(), "i-7", o, func(p muster.LogPiece) error { text += p.Text; return nil })
+		err := c.InstanceLogs(t.Context(), "i-7", o, func(p model.LogPiece) error { text += p.Text; return nil })
 		if err != nil || text != "abc" || losses != 4 {
 			t.Errorf("read %q with %d losses, %v", text, losses, err)
 		}
@@ -56,19 +56,19 @@ func TestInstanceLogs_Ends(t *testing.T) {
 		act   func(*peer)
 		each  error
 		want  error
-		code  muster.Code
+		code  model.Code
 		dials int
 	}{
-		"a node that stays away":   {func(p *peer) { p.fail("UNAVAILABLE") }, nil, nil, muster.Unavailable, 4},
-		"an instance that is not":  {func(p *peer) { p.fail("NOT_FOUND") }, nil, nil, muster.NotFound, 1},
+		"a node that stays away":   {func(p *peer) { p.fail("UNAVAILABLE") }, nil, nil, model.Unavailable, 4},
+		"an instance that is not":  {func(p *peer) { p.fail("NOT_FOUND") }, nil, nil, model.NotFound, 1},
 		"a reader that has enough": {func(p *peer) { p.piece("a", "1-1") }, mine, mine, "", 1},
-		"what is no piece":         {func(p *peer) { p.say(`{"id":"1","type":"next","payload":{"data":null}}`) }, nil, nil, muster.Internal, 1},
+		"what is no piece":         {func(p *peer) { p.say(`{"id":"1","type":"next","payload":{"data":null}}`) }, nil, nil, model.Internal, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, api := newStage(t, opened(func(p *peer) { c.act(p); p.drain() }))
-				err := api.InstanceLogs(t.Context(), "i-7", client.LogOptions{}, func(muster.LogPiece) error { return c.each })
-				if c.want != nil && err != c.want || c.code != "" && muster.CodeOf(err) != c.code {
+				err := api.InstanceLogs(t.Context(), "i-7", client.LogOptions{}, func(model.LogPiece) error { return c.each })
+				if c.want != nil && err != c.want || c.code != "" && model.CodeOf(err) != c.code {
 					t.Errorf("it ended with %v", err)
 				}
 				if n := len(s.dialled()); n != c.dials {

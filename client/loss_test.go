@@ -13,16 +13,16 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestWatch_TellsCloseCodesApart(t *testing.T) {
-	final := map[int]muster.Code{
-		1003: muster.Internal, 1007: muster.Internal, 1008: muster.Internal, 1009: muster.Internal,
-		1010: muster.Internal, 1011: muster.Internal,
-		4400: muster.Internal, 4401: muster.Unauthenticated, 4403: muster.Forbidden,
-		4406: muster.Internal, 4409: muster.Internal, 4429: muster.Internal, 4500: muster.Internal,
+	final := map[int]model.Code{
+		1003: model.Internal, 1007: model.Internal, 1008: model.Internal, 1009: model.Internal,
+		1010: model.Internal, 1011: model.Internal,
+		4400: model.Internal, 4401: model.Unauthenticated, 4403: model.Forbidden,
+		4406: model.Internal, 4409: model.Internal, 4429: model.Internal, 4500: model.Internal,
 	}
 	passing := []int{1000, 1001, 1002, 1005, 1012, 1013, 1014, 3000, 4000, 4408, 4999}
 	watch := func(t *testing.T, code int) (dials int, err error) {
@@ -37,8 +37,8 @@ func TestWatch_TellsCloseCodesApart(t *testing.T) {
 	for code, want := range final {
 		t.Run(fmt.Sprint(code), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				if dials, err := watch(t, code); muster.CodeOf(err) != want || dials != 1 {
-					t.Errorf("after %d dials: %v (%s), want %s after one", dials, err, muster.CodeOf(err), want)
+				if dials, err := watch(t, code); model.CodeOf(err) != want || dials != 1 {
+					t.Errorf("after %d dials: %v (%s), want %s after one", dials, err, model.CodeOf(err), want)
 				}
 			})
 		})
@@ -55,8 +55,8 @@ func TestWatch_TellsCloseCodesApart(t *testing.T) {
 }
 
 func TestWatch_TellsRefusedConnectionsApart(t *testing.T) {
-	cases := map[int]muster.Code{
-		400: muster.Invalid, 401: muster.Unauthenticated, 403: muster.Forbidden, 404: muster.Invalid, 421: muster.Invalid, 426: muster.Invalid,
+	cases := map[int]model.Code{
+		400: model.Invalid, 401: model.Unauthenticated, 403: model.Forbidden, 404: model.Invalid, 421: model.Invalid, 426: model.Invalid,
 		408: "", 429: "", 500: "", 502: "", 503: "",
 	}
 	for code, want := range cases {
@@ -69,8 +69,8 @@ func TestWatch_TellsRefusedConnectionsApart(t *testing.T) {
 				if want == "" && (!errors.Is(err, errEnough) || dials != 2) {
 					t.Errorf("after %d dials: %v, want another connection", dials, err)
 				}
-				if want != "" && (muster.CodeOf(err) != want || dials != 1) {
-					t.Errorf("after %d dials: %v (%s), want %s after one", dials, err, muster.CodeOf(err), want)
+				if want != "" && (model.CodeOf(err) != want || dials != 1) {
+					t.Errorf("after %d dials: %v (%s), want %s after one", dials, err, model.CodeOf(err), want)
 				}
 			})
 		})
@@ -86,14 +86,14 @@ func TestWatch_SaysWhyItWasRefused(t *testing.T) {
 			_, _ = fmt.Fprintf(p.w, `{"errors":[{"message":%q,"extensions":{"code":"FORBIDDEN"}}]}`, why)
 		})
 		err := c.WatchHealth(t.Context(), nil, client.WatchOptions{}, func(client.Event) error { return nil })
-		if muster.CodeOf(err) != muster.Forbidden || err.Error() != why {
-			t.Errorf("%v (%s)", err, muster.CodeOf(err))
+		if model.CodeOf(err) != model.Forbidden || err.Error() != why {
+			t.Errorf("%v (%s)", err, model.CodeOf(err))
 		}
 	})
 }
 
 func TestWatch_TellsErrorsOfTheStreamApart(t *testing.T) {
-	for _, code := range muster.Codes() {
+	for _, code := range model.Codes() {
 		t.Run(string(code), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				_, c := newStage(t,
@@ -102,11 +102,11 @@ func TestWatch_TellsErrorsOfTheStreamApart(t *testing.T) {
 				)
 				var got []string
 				err := c.WatchHealth(t.Context(), nil, client.WatchOptions{}, until(1, &got))
-				if code == muster.Unavailable {
+				if code == model.Unavailable {
 					if !errors.Is(err, errEnough) {
 						t.Errorf("got %v, want another connection", err)
 					}
-				} else if muster.CodeOf(err) != code || len(got) != 0 {
+				} else if model.CodeOf(err) != code || len(got) != 0 {
 					t.Errorf("got %v after %v", err, got)
 				}
 			})
@@ -144,8 +144,8 @@ func TestWatch_EndsWhenTheOtherSideIsNotMuster(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 				defer cancel()
 				err := c.WatchHealth(ctx, nil, client.WatchOptions{}, func(client.Event) error { return nil })
-				own, ok := errors.AsType[*muster.Error](err)
-				if !ok || own.Code != muster.Internal && own.Code != muster.Invalid || len(stage.dialled()) != 1 {
+				own, ok := errors.AsType[*model.Error](err)
+				if !ok || own.Code != model.Internal && own.Code != model.Invalid || len(stage.dialled()) != 1 {
 					t.Errorf("after %d dials: %v", len(stage.dialled()), err)
 				}
 			})
@@ -201,7 +201,7 @@ func TestWatch_NamesABrokenConnection(t *testing.T) {
 		if err := c.WatchHealth(t.Context(), nil, o, until(2, &got)); !errors.Is(err, errEnough) {
 			t.Fatal(err)
 		}
-		if muster.CodeOf(loss) != muster.Unavailable || !strings.Contains(loss.Error(), " ended unexpectedly: ") {
+		if model.CodeOf(loss) != model.Unavailable || !strings.Contains(loss.Error(), " ended unexpectedly: ") {
 			t.Errorf("the connection was lost with %v", loss)
 		}
 	})

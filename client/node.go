@@ -6,8 +6,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for nodes.
@@ -34,7 +34,7 @@ func (c *Client) Node(ctx context.Context, id string) (*Node, error) {
 }
 
 // Nodes returns a page of nodes, sorted by id. A nil filter matches all.
-func (c *Client) Nodes(ctx context.Context, filter *muster.NodeFilter, page muster.PageInput) (*NodeConnection, error) {
+func (c *Client) Nodes(ctx context.Context, filter *model.NodeFilter, page model.PageInput) (*NodeConnection, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*NodeConnection, error) {
 		answer, err := operations.ListNodes(ctx, api, filter, page.First, page.After)
 		if err != nil {
@@ -45,8 +45,8 @@ func (c *Client) Nodes(ctx context.Context, filter *muster.NodeFilter, page must
 }
 
 // AllNodes iterates over the matching nodes. It ends after the first error.
-func (c *Client) AllNodes(ctx context.Context, filter *muster.NodeFilter) iter.Seq2[*Node, error] {
-	return all(func(page muster.PageInput) ([]*Node, PageInfo, error) {
+func (c *Client) AllNodes(ctx context.Context, filter *model.NodeFilter) iter.Seq2[*Node, error] {
+	return all(func(page model.PageInput) ([]*Node, PageInfo, error) {
 		answer, err := c.Nodes(ctx, filter, page)
 		if err != nil {
 			return nil, PageInfo{}, err
@@ -60,10 +60,10 @@ func (c *Client) AllNodes(ctx context.Context, filter *muster.NodeFilter) iter.S
 }
 
 // all iterates over the pages of read.
-func all[T any](read func(muster.PageInput) ([]*T, PageInfo, error)) iter.Seq2[*T, error] {
+func all[T any](read func(model.PageInput) ([]*T, PageInfo, error)) iter.Seq2[*T, error] {
 	return func(yield func(*T, error) bool) {
-		first := muster.MaxPage
-		page := muster.PageInput{First: &first}
+		first := model.MaxPage
+		page := model.PageInput{First: &first}
 		for {
 			objects, info, err := read(page)
 			if err != nil {
@@ -96,7 +96,7 @@ func (c *Client) CordonNode(ctx context.Context, id, reason string) (*Node, erro
 
 // DrainNode cordons a node and waits for its instances to end. At the deadline, the rest is stopped. UncordonNode
 // cancels it.
-func (c *Client) DrainNode(ctx context.Context, input muster.DrainNodeInput) (*Node, error) {
+func (c *Client) DrainNode(ctx context.Context, input model.DrainNodeInput) (*Node, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Node, error) {
 		answer, err := operations.DrainNode(ctx, api, input)
 		if err != nil || answer.DrainNode == nil {
@@ -107,7 +107,7 @@ func (c *Client) DrainNode(ctx context.Context, input muster.DrainNodeInput) (*N
 }
 
 // LabelNode changes the labels of a node (id or uid).
-func (c *Client) LabelNode(ctx context.Context, input muster.LabelInput) (*Node, error) {
+func (c *Client) LabelNode(ctx context.Context, input model.LabelInput) (*Node, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Node, error) {
 		answer, err := operations.LabelNode(ctx, api, input)
 		if err != nil || answer.LabelNode == nil {
@@ -165,7 +165,7 @@ func (c *Client) RetireNode(ctx context.Context, id string) (*Node, error) {
 }
 
 // PlanDrain returns what a drain would do with each instance that runs on a node (id or uid).
-func (c *Client) PlanDrain(ctx context.Context, id string) ([]muster.Move, error) {
+func (c *Client) PlanDrain(ctx context.Context, id string) ([]model.Move, error) {
 	return unwrap(ctx, c, repeat, with(operations.PlanDrain, id),
-		func(a *operations.PlanDrainResponse) []muster.Move { return a.PlanDrain })
+		func(a *operations.PlanDrainResponse) []model.Move { return a.PlanDrain })
 }

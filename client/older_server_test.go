@@ -16,8 +16,8 @@ import (
 	"github.com/vektah/gqlparser/v2/parser"
 	"github.com/vektah/gqlparser/v2/validator/rules"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // releasedSchema is the schema of the first release.
@@ -82,7 +82,7 @@ func TestOperations_AreTakenByTheFirstRelease(t *testing.T) {
 }
 
 func TestOperations_AreTakenByTheLastRelease(t *testing.T) {
-	checkOperationsAgainst(t, "../internal/compat/baseline")
+	checkOperationsAgainst(t, "../internal/test/compat/baseline")
 }
 
 // checkOperationsAgainst takes a directory with the schema and the operations of a release.
@@ -186,7 +186,7 @@ func TestClient_ReadsFromAServerOfTheFirstRelease(t *testing.T) {
 	}
 	defer c.Close()
 	for range 2 {
-		if n, err := c.Node(t.Context(), "a"); err != nil || n.Status != muster.Healthy {
+		if n, err := c.Node(t.Context(), "a"); err != nil || n.Status != model.Healthy {
 			t.Fatalf("got %+v, %v", n, err)
 		}
 	}

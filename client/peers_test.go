@@ -6,23 +6,23 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestClient_ReadsChangesOfPeers(t *testing.T) {
-	node := []*muster.Peer{{ID: "b", Addr: "192.0.2.8", Subnet: "10.213.2.0/24"}}
+	node := []*model.Peer{{ID: "b", Addr: "192.0.2.8", Subnet: "10.213.2.0/24"}}
 	for name, c := range map[string]struct {
 		answer string
-		want   *muster.PeerChanges
+		want   *model.PeerChanges
 	}{
 		"from this server": {
 			`{"data":{"peerChanges":{"tag":"q","network":"10.213.0.0/16","subnet":"10.213.1.0/24","complete":false,"nodes":[{"id":"b","addr":"192.0.2.8","subnet":"10.213.2.0/24"}],"gone":["c"]}}}`,
-			&muster.PeerChanges{Tag: "q", Network: "10.213.0.0/16", Subnet: "10.213.1.0/24", Nodes: node, Gone: []muster.NodeID{"c"}},
+			&model.PeerChanges{Tag: "q", Network: "10.213.0.0/16", Subnet: "10.213.1.0/24", Nodes: node, Gone: []model.NodeID{"c"}},
 		},
 		"from an older server, which has only all peers": {
 			`{"errors":[{"message":"Cannot query field \"peerChanges\" on type \"Query\".","locations":[{"line":2,"column":2}],"extensions":{"code":"INVALID"}}],"data":null}`,
-			&muster.PeerChanges{Tag: "p", Network: "10.213.0.0/16", Subnet: "10.213.1.0/24", Complete: true, Nodes: node},
+			&model.PeerChanges{Tag: "p", Network: "10.213.0.0/16", Subnet: "10.213.1.0/24", Complete: true, Nodes: node},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

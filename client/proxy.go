@@ -13,7 +13,7 @@ import (
 	"github.com/Khan/genqlient/graphql"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // ErrNoWebSocket is the cause of the UNAVAILABLE error that watches, logs and Exec return when a proxy forwards their
@@ -41,12 +41,12 @@ func hasCode(refused *graphql.HTTPError) bool {
 func (c *Client) diverted(response *http.Response) error {
 	if to, err := response.Location(); err == nil && response.StatusCode/100 == 3 {
 		shown := url.URL{Scheme: to.Scheme, Host: to.Host, Path: to.Path} // the other parts can hold secrets
-		return muster.Errorf(muster.Invalid,
+		return model.Errorf(model.Invalid,
 			"%s redirects to %s (%d), and the access key is not sent on: if the server is there, use that address",
-			c.address(), muster.Printable(shown.String(), 300), response.StatusCode)
+			c.address(), model.Printable(shown.String(), 300), response.StatusCode)
 	}
 	if response.StatusCode == http.StatusOK && strings.HasPrefix(response.Header.Get("Content-Type"), "text/html") {
-		return muster.Errorf(muster.Internal, "%s answered with a web page instead of muster's API: "+
+		return model.Errorf(model.Internal, "%s answered with a web page instead of muster's API: "+
 			"check the URL, and that a proxy forwards its path without a sign-in of its own", c.address())
 	}
 	return nil
@@ -59,7 +59,7 @@ func (c *Client) swallowed(response *http.Response, refused *graphql.HTTPError) 
 	if response.StatusCode != http.StatusBadRequest || !fromServer {
 		return nil
 	}
-	return &muster.Error{Code: muster.Unavailable, Err: ErrNoWebSocket, Message: fmt.Sprintf(
+	return &model.Error{Code: model.Unavailable, Err: ErrNoWebSocket, Message: fmt.Sprintf(
 		"%s: %v, which watches, logs and exec need; configure it to forward the headers Upgrade and Connection "+
 			"with HTTP/1.1", c.address(), ErrNoWebSocket)}
 }

@@ -5,12 +5,12 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Servers returns the servers of the cluster, sorted by name.
-func (c *Client) Servers(ctx context.Context) ([]*muster.Server, error) {
+func (c *Client) Servers(ctx context.Context) ([]*model.Server, error) {
 	answer, err := repeat(ctx, c, operations.ListServers)
 	if err != nil {
 		return nil, err

@@ -7,8 +7,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for services.
@@ -20,7 +20,7 @@ type (
 )
 
 // Service returns a service by id or name. NOT_FOUND: there is none; CONFLICT: several have the name.
-func (c *Client) Service(ctx context.Context, id muster.ServiceID) (*Service, error) {
+func (c *Client) Service(ctx context.Context, id model.ServiceID) (*Service, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
 		answer, err := operations.ServiceByID(ctx, api, string(id))
 		if err != nil {
@@ -34,7 +34,7 @@ func (c *Client) Service(ctx context.Context, id muster.ServiceID) (*Service, er
 }
 
 // Services returns a page of services, sorted by number. A nil filter matches all except removed ones.
-func (c *Client) Services(ctx context.Context, filter *muster.ServiceFilter, page muster.PageInput) (*ServiceConnection, error) {
+func (c *Client) Services(ctx context.Context, filter *model.ServiceFilter, page model.PageInput) (*ServiceConnection, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*ServiceConnection, error) {
 		answer, err := operations.ListServices(ctx, api, filter, page.First, page.After)
 		if err != nil {
@@ -45,8 +45,8 @@ func (c *Client) Services(ctx context.Context, filter *muster.ServiceFilter, pag
 }
 
 // AllServices iterates over the matching services. It ends after the first error.
-func (c *Client) AllServices(ctx context.Context, filter *muster.ServiceFilter) iter.Seq2[*Service, error] {
-	return all(func(page muster.PageInput) ([]*Service, PageInfo, error) {
+func (c *Client) AllServices(ctx context.Context, filter *model.ServiceFilter) iter.Seq2[*Service, error] {
+	return all(func(page model.PageInput) ([]*Service, PageInfo, error) {
 		answer, err := c.Services(ctx, filter, page)
 		if err != nil {
 			return nil, PageInfo{}, err
@@ -61,7 +61,7 @@ func (c *Client) AllServices(ctx context.Context, filter *muster.ServiceFilter) 
 
 // DeployService creates a service and returns while its node deploys it. If input has no RequestID, the client sets
 // one, so that the call can be retried safely while the server is UNAVAILABLE.
-func (c *Client) DeployService(ctx context.Context, input muster.DeployServiceInput) (*Service, error) {
+func (c *Client) DeployService(ctx context.Context, input model.DeployServiceInput) (*Service, error) {
 	if input.RequestID == "" {
 		input.RequestID = rand.Text()
 	}
@@ -75,7 +75,7 @@ func (c *Client) DeployService(ctx context.Context, input muster.DeployServiceIn
 }
 
 // RegisterService registers a process that already runs as a service. For retries, see DeployService.
-func (c *Client) RegisterService(ctx context.Context, input muster.RegisterServiceInput) (*Service, error) {
+func (c *Client) RegisterService(ctx context.Context, input model.RegisterServiceInput) (*Service, error) {
 	if input.RequestID == "" {
 		input.RequestID = rand.Text()
 	}
@@ -89,7 +89,7 @@ func (c *Client) RegisterService(ctx context.Context, input muster.RegisterServi
 }
 
 // StartService starts a stopped or failed service.
-func (c *Client) StartService(ctx context.Context, id muster.ServiceID) (*Service, error) {
+func (c *Client) StartService(ctx context.Context, id model.ServiceID) (*Service, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
 		answer, err := operations.StartService(ctx, api, string(id))
 		if err != nil || answer.StartService == nil {
@@ -100,7 +100,7 @@ func (c *Client) StartService(ctx context.Context, id muster.ServiceID) (*Servic
 }
 
 // StopService stops a service. It keeps its id, its files and its log.
-func (c *Client) StopService(ctx context.Context, id muster.ServiceID) (*Service, error) {
+func (c *Client) StopService(ctx context.Context, id model.ServiceID) (*Service, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
 		answer, err := operations.StopService(ctx, api, string(id))
 		if err != nil || answer.StopService == nil {
@@ -111,7 +111,7 @@ func (c *Client) StopService(ctx context.Context, id muster.ServiceID) (*Service
 }
 
 // RestartService restarts a service with a new generation.
-func (c *Client) RestartService(ctx context.Context, id muster.ServiceID) (*Service, error) {
+func (c *Client) RestartService(ctx context.Context, id model.ServiceID) (*Service, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
 		answer, err := operations.RestartService(ctx, api, string(id))
 		if err != nil || answer.RestartService == nil {
@@ -122,7 +122,7 @@ func (c *Client) RestartService(ctx context.Context, id muster.ServiceID) (*Serv
 }
 
 // RemoveService removes a service, and the instance that was launched for it.
-func (c *Client) RemoveService(ctx context.Context, id muster.ServiceID) (*Service, error) {
+func (c *Client) RemoveService(ctx context.Context, id model.ServiceID) (*Service, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
 		answer, err := operations.RemoveService(ctx, api, string(id))
 		if err != nil || answer.RemoveService == nil {
@@ -133,7 +133,7 @@ func (c *Client) RemoveService(ctx context.Context, id muster.ServiceID) (*Servi
 }
 
 // ReportCheck reports the result of a TTL check. After UNAVAILABLE, report it again.
-func (c *Client) ReportCheck(ctx context.Context, input muster.ReportCheckInput) (*Service, error) {
+func (c *Client) ReportCheck(ctx context.Context, input model.ReportCheckInput) (*Service, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
 		answer, err := operations.ReportCheck(ctx, api, input)
 		if err != nil || answer.ReportCheck == nil {

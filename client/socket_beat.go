@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // socketPatience is the longest time for which a heartbeat waits on a socket before it is sent by HTTP.
@@ -49,7 +49,7 @@ func (b *beatSocket) begin() (string, chan message) {
 }
 
 // heartbeat returns the answer, or nil if the heartbeat has to be sent by HTTP.
-func (b *beatSocket) heartbeat(ctx context.Context, input muster.HeartbeatInput) *muster.Beat {
+func (b *beatSocket) heartbeat(ctx context.Context, input model.HeartbeatInput) *model.Beat {
 	payload, err := json.Marshal(map[string]any{
 		"operationName": "Heartbeat", "query": operations.Heartbeat_Operation,
 		"variables": map[string]any{"input": input},
@@ -83,7 +83,7 @@ func (b *beatSocket) heartbeat(ctx context.Context, input muster.HeartbeatInput)
 }
 
 // carryBeats lets the heartbeats of a node use a stream, until the returned function is called.
-func (c *Client) carryBeats(uid muster.NodeUID, s *stream) (stop func()) {
+func (c *Client) carryBeats(uid model.NodeUID, s *stream) (stop func()) {
 	b := &beatSocket{stream: s}
 	s.other = b.take
 	c.beatSockets.Store(uid, b)

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // A heartbeat uses the socket of the agent's requests. Whatever goes wrong there, it arrives by HTTP.
@@ -39,9 +39,9 @@ func TestHeartbeat_UsesTheOpenSocket(t *testing.T) {
 				}), func(p *peer) { fmt.Fprintf(p.w, answer, "HTTP") })
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
-				go func() { _ = agent.AgentRequests(ctx, "n-1", 1, func(muster.AgentRequest) {}) }()
+				go func() { _ = agent.AgentRequests(ctx, "n-1", 1, func(model.AgentRequest) {}) }()
 				synctest.Wait()
-				beat := func(in muster.HeartbeatInput, want string, delay time.Duration) {
+				beat := func(in model.HeartbeatInput, want string, delay time.Duration) {
 					t.Helper()
 					began := time.Now()
 					if got, err := agent.Heartbeat(ctx, in); err != nil || got.Epoch != want || time.Since(began) != delay {
@@ -49,10 +49,10 @@ func TestHeartbeat_UsesTheOpenSocket(t *testing.T) {
 					}
 					synctest.Wait()
 				}
-				beat(muster.HeartbeatInput{UID: "n-1"}, c.want, c.delay)
-				beat(muster.HeartbeatInput{UID: "n-1"}, c.want, 0)
-				beat(muster.HeartbeatInput{UID: "n-2"}, "HTTP", 0)
-				beat(muster.HeartbeatInput{UID: "n-1", Stopping: true}, "HTTP", 0)
+				beat(model.HeartbeatInput{UID: "n-1"}, c.want, c.delay)
+				beat(model.HeartbeatInput{UID: "n-1"}, c.want, 0)
+				beat(model.HeartbeatInput{UID: "n-2"}, "HTTP", 0)
+				beat(model.HeartbeatInput{UID: "n-1", Stopping: true}, "HTTP", 0)
 			})
 		})
 	}

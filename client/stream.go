@@ -17,8 +17,8 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/keepalive"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -151,7 +151,7 @@ func (c *Client) dialAt(ctx context.Context, address url.URL, protocols ...strin
 	}
 	if !slices.Contains(protocols, conn.Subprotocol()) {
 		_ = conn.Close()
-		return nil, &muster.Error{Code: muster.Invalid, Message: fmt.Sprintf("%s does not speak %s: check the URL",
+		return nil, &model.Error{Code: model.Invalid, Message: fmt.Sprintf("%s does not speak %s: check the URL",
 			c.address(), protocols[len(protocols)-1])}
 	}
 	return conn, nil
@@ -193,7 +193,7 @@ func (s *stream) initialise(ctx context.Context) error {
 	if s.client.options.Key != "" {
 		payload, err := json.Marshal(map[string]string{"authorization": s.client.authorization()})
 		if err != nil {
-			return &muster.Error{Code: muster.Invalid, Message: "the access key cannot be sent: it is no text"}
+			return &model.Error{Code: model.Invalid, Message: "the access key cannot be sent: it is no text"}
 		}
 		hello.Payload = payload
 	}
@@ -222,7 +222,7 @@ func (s *stream) subscribe(name, document string, variables map[string]any) erro
 		"operationName": name, "query": s.subscribed.sent, "variables": variables,
 	})
 	if err != nil {
-		return &muster.Error{Code: muster.Invalid, Err: err, Message: fmt.Sprintf("the filter cannot be sent: %v", err)}
+		return &model.Error{Code: model.Invalid, Err: err, Message: fmt.Sprintf("the filter cannot be sent: %v", err)}
 	}
 	return s.write(message{ID: streamID, Type: "subscribe", Payload: payload})
 }
@@ -230,7 +230,7 @@ func (s *stream) subscribe(name, document string, variables map[string]any) erro
 func (s *stream) next(ctx context.Context) (Event, error) {
 	event, err := next[Event](ctx, s)
 	if errors.Is(err, errComplete) {
-		return Event{}, &lostError{muster.Errorf(muster.Unavailable, "%s ended the watch", s.client.address())}
+		return Event{}, &lostError{model.Errorf(model.Unavailable, "%s ended the watch", s.client.address())}
 	}
 	if err != nil {
 		return Event{}, err
@@ -299,7 +299,7 @@ func event[T any](s *stream, payload json.RawMessage) (*T, error) {
 
 // passing wraps an error in a *lostError if a retry can succeed.
 func passing(err error) error {
-	if muster.CodeOf(err) == muster.Unavailable {
+	if model.CodeOf(err) == model.Unavailable {
 		return &lostError{err}
 	}
 	return err
@@ -345,12 +345,12 @@ func (s *stream) receive() (kind int, text []byte, err error) {
 		return kind, text, nil
 	}
 	if s.stay.Err() != nil {
-		return 0, nil, &lostError{muster.Errorf(muster.Unavailable,
+		return 0, nil, &lostError{model.Errorf(model.Unavailable,
 			"the server was not ready, so the client has moved to %s", s.client.address().Host)}
 	}
 	err = s.client.closed(err)
 	if _, lost := errors.AsType[*lostError](err); lost && s.took.Sub(s.paused) < silence {
-		err = &lostError{muster.Errorf(muster.Unavailable,
+		err = &lostError{model.Errorf(model.Unavailable,
 			"%s closed the connection while nothing was read from it", s.client.URL())}
 	}
 	return 0, nil, err
@@ -368,7 +368,7 @@ func (s *stream) write(m message) error {
 
 // foreign returns the error for a violation of the protocol. A new connection would fail too.
 func (s *stream) foreign(m message) error {
-	return &muster.Error{Code: muster.Internal, Message: fmt.Sprintf("%s sent a %q message that does not belong there: check the URL and the server's version", s.client.address(), m.Type)}
+	return &model.Error{Code: model.Internal, Message: fmt.Sprintf("%s sent a %q message that does not belong there: check the URL and the server's version", s.client.address(), m.Type)}
 }
 
 // close sends a close message if the connection still works, and releases all resources.

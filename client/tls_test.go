@@ -16,8 +16,8 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -143,7 +143,7 @@ func TestClient_TrustsTheServerOfItsCluster(t *testing.T) {
 			t.Errorf("%s: the key went out as %q", name, got)
 		}
 		// 4403 is the end of the watch: a key that was revoked stays so.
-		if err := watchOnce(t, api); muster.CodeOf(err) != muster.Forbidden || !strings.Contains(err.Error(), "revoked") {
+		if err := watchOnce(t, api); model.CodeOf(err) != model.Forbidden || !strings.Contains(err.Error(), "revoked") {
 			t.Errorf("%s: the watch ended with %v", name, err)
 		}
 		if header, payload := <-g.headers, <-g.payloads; header != "Bearer k" || payload != `{"authorization":"Bearer k"}` {
@@ -173,7 +173,7 @@ func TestClient_SendsNothingToStrangers(t *testing.T) {
 		api := serveTLS(t, g, c.config, client.Options{Key: "k", Trust: c.trust})
 		_, called := api.ServerInfo(t.Context())
 		for what, err := range map[string]error{"a call": called, "a watch": watchOnce(t, api)} {
-			if muster.CodeOf(err) != muster.Unauthenticated || !strings.Contains(err.Error(), c.want) {
+			if model.CodeOf(err) != model.Unauthenticated || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%s, %s: %v", name, what, err)
 			}
 		}
@@ -196,7 +196,7 @@ func TestClient_TrustsAnAuthorityOfOnesOwn(t *testing.T) {
 		t.Error(err)
 	}
 	elsewhere := serveTLS(t, newGreeter(), config, client.Options{Trust: only, URL: "https://other.test"})
-	if _, err := elsewhere.ServerInfo(t.Context()); muster.CodeOf(err) != muster.Unauthenticated {
+	if _, err := elsewhere.ServerInfo(t.Context()); model.CodeOf(err) != model.Unauthenticated {
 		t.Errorf("under another name: %v", err)
 	}
 }
@@ -216,11 +216,11 @@ func TestClient_AsksTheTimeOfAServerWhoseCertificateSeemsExpired(t *testing.T) {
 		t.Errorf("%s, %v", at, err)
 	}
 	strict := serveTLS(t, handler, config, client.Options{Trust: trust(auth.Trust{Pin: ca.Pin()})})
-	if _, err := strict.ServerTime(t.Context()); muster.CodeOf(err) != muster.Unauthenticated {
+	if _, err := strict.ServerTime(t.Context()); model.CodeOf(err) != model.Unauthenticated {
 		t.Error(err)
 	}
 	stranger := serveTLS(t, handler, config, client.Options{Trust: trust(auth.Trust{Pin: newCA(t, then).Pin(), AnyTime: true})})
-	if _, err := stranger.ServerTime(t.Context()); muster.CodeOf(err) != muster.Unauthenticated {
+	if _, err := stranger.ServerTime(t.Context()); model.CodeOf(err) != model.Unauthenticated {
 		t.Errorf("a stranger may tell the time: %v", err)
 	}
 	mute := serveTLS(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header()["Date"] = nil }), config,

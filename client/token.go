@@ -5,8 +5,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for join tokens. Text is the secret token. It is returned only once.
@@ -26,7 +26,7 @@ func (c *Client) JoinTokens(ctx context.Context) ([]JoinToken, error) {
 }
 
 // CreateJoinToken creates a token with which machines can join as nodes.
-func (c *Client) CreateJoinToken(ctx context.Context, input muster.CreateJoinTokenInput) (*CreatedToken, error) {
+func (c *Client) CreateJoinToken(ctx context.Context, input model.CreateJoinTokenInput) (*CreatedToken, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*CreatedToken, error) {
 		answer, err := operations.CreateJoinToken(ctx, api, input)
 		if err != nil {
@@ -37,7 +37,7 @@ func (c *Client) CreateJoinToken(ctx context.Context, input muster.CreateJoinTok
 }
 
 // RevokeJoinToken revokes a token and returns its last state. Nodes that joined with it stay.
-func (c *Client) RevokeJoinToken(ctx context.Context, id muster.TokenID) (*JoinToken, error) {
+func (c *Client) RevokeJoinToken(ctx context.Context, id model.TokenID) (*JoinToken, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*JoinToken, error) {
 		answer, err := operations.RevokeJoinToken(ctx, api, string(id))
 		if err != nil || answer.RevokeJoinToken == nil {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // nginx closes the connection without an answer when a body pauses for too long.
@@ -22,7 +22,7 @@ func TestUpload_SaysThatItsConnectionWasClosed(t *testing.T) {
 	}
 	defer c.Close()
 	_, err = c.Upload(t.Context(), "app", strings.NewReader("#!/bin/sh\n"), 10)
-	if muster.CodeOf(err) != muster.Unavailable || !strings.Contains(err.Error(), "closed during the transfer") {
+	if model.CodeOf(err) != model.Unavailable || !strings.Contains(err.Error(), "closed during the transfer") {
 		t.Errorf("got %v", err)
 	}
 }

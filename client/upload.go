@@ -13,7 +13,7 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Upload stores a tar file or an executable on the server. Deploy it within an hour, with the URL of the result as
@@ -22,8 +22,8 @@ import (
 // It ends with ctx; Options.Timeout does not apply. It is not retried, but safe to repeat. An error of body is returned
 // unchanged. INVALID: the file has another format; LIMIT: it is too large; UNAVAILABLE: the server's disk is full, or
 // the transfer failed.
-func (c *Client) Upload(ctx context.Context, name string, body io.Reader, size int64) (*muster.Upload, error) {
-	if err := muster.CheckName("name", name); err != nil {
+func (c *Client) Upload(ctx context.Context, name string, body io.Reader, size int64) (*model.Upload, error) {
+	if err := model.CheckName("name", name); err != nil {
 		return nil, err
 	}
 	sent := &uploadBody{from: body, sum: sha256.New()}
@@ -36,7 +36,7 @@ func (c *Client) Upload(ctx context.Context, name string, body io.Reader, size i
 	response, err := c.send(request)
 	checksum, unreadable := sent.result()
 	if refused, ok := errors.AsType[*graphql.HTTPError](err); ok && refused.StatusCode == http.StatusNotFound {
-		return nil, muster.Errorf(muster.NotFound,
+		return nil, model.Errorf(model.NotFound,
 			"the server at %s does not accept uploads: upgrade it, or deploy from a URL", c.address().Host)
 	} else if err != nil && !ok && unreadable != nil {
 		return nil, unreadable
@@ -44,12 +44,12 @@ func (c *Client) Upload(ctx context.Context, name string, body io.Reader, size i
 		return nil, c.fromTransfer(err)
 	}
 	defer response.Body.Close()
-	stored := new(muster.Upload)
+	stored := new(model.Upload)
 	if err := json.NewDecoder(io.LimitReader(response.Body, 64<<10)).Decode(stored); err != nil {
 		return nil, c.fromCall(err)
 	}
 	if stored.SHA256 != checksum {
-		return nil, muster.Errorf(muster.Unavailable,
+		return nil, model.Errorf(model.Unavailable,
 			"the upload was damaged in transit: its checksum is %.64q instead of %s; try again",
 			stored.SHA256, checksum)
 	}
@@ -85,7 +85,7 @@ func (b *uploadBody) result() (checksum string, err error) {
 // OpenUpload returns the upload with this SHA-256 checksum. The caller has to verify and close it. NOT_FOUND: the
 // server does not have it, or no service on the calling node needs it.
 func (c *Client) OpenUpload(ctx context.Context, checksum string) (io.ReadCloser, error) {
-	if err := muster.CheckDigest("checksum", "sha256:"+checksum); err != nil {
+	if err := model.CheckDigest("checksum", "sha256:"+checksum); err != nil {
 		return nil, err
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.beside("uploads", checksum).String(), nil)

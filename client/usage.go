@@ -6,8 +6,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for resource usage.
@@ -17,8 +17,8 @@ type (
 )
 
 // InstanceUsages iterates over the resource usage of the matching instances. It ends after the first error.
-func (c *Client) InstanceUsages(ctx context.Context, filter *muster.InstanceFilter) iter.Seq2[*InstanceUsage, error] {
-	return all(func(page muster.PageInput) ([]*InstanceUsage, PageInfo, error) {
+func (c *Client) InstanceUsages(ctx context.Context, filter *model.InstanceFilter) iter.Seq2[*InstanceUsage, error] {
+	return all(func(page model.PageInput) ([]*InstanceUsage, PageInfo, error) {
 		answer, err := repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.ListInstanceUsagesResponse, error) {
 			return operations.ListInstanceUsages(ctx, api, filter, page.First, page.After)
 		})
@@ -34,8 +34,8 @@ func (c *Client) InstanceUsages(ctx context.Context, filter *muster.InstanceFilt
 }
 
 // NodeUsages iterates over the resource usage of the matching nodes. It ends after the first error.
-func (c *Client) NodeUsages(ctx context.Context, filter *muster.NodeFilter) iter.Seq2[*NodeUsage, error] {
-	return all(func(page muster.PageInput) ([]*NodeUsage, PageInfo, error) {
+func (c *Client) NodeUsages(ctx context.Context, filter *model.NodeFilter) iter.Seq2[*NodeUsage, error] {
+	return all(func(page model.PageInput) ([]*NodeUsage, PageInfo, error) {
 		answer, err := repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.ListNodeUsagesResponse, error) {
 			return operations.ListNodeUsages(ctx, api, filter, page.First, page.After)
 		})

@@ -6,8 +6,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for volumes.
@@ -20,7 +20,7 @@ type (
 
 // Volumes returns a page of volumes, sorted by name. If node (id or uid) is not nil, it returns only volumes on that
 // node.
-func (c *Client) Volumes(ctx context.Context, node *string, page muster.PageInput) (*VolumeConnection, error) {
+func (c *Client) Volumes(ctx context.Context, node *string, page model.PageInput) (*VolumeConnection, error) {
 	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*VolumeConnection, error) {
 		answer, err := operations.ListVolumes(ctx, api, node, page.First, page.After)
 		if err != nil {
@@ -32,7 +32,7 @@ func (c *Client) Volumes(ctx context.Context, node *string, page muster.PageInpu
 
 // AllVolumes iterates over the volumes of one node, or of all nodes if node is nil. It ends after the first error.
 func (c *Client) AllVolumes(ctx context.Context, node *string) iter.Seq2[*Volume, error] {
-	return all(func(page muster.PageInput) ([]*Volume, PageInfo, error) {
+	return all(func(page model.PageInput) ([]*Volume, PageInfo, error) {
 		answer, err := c.Volumes(ctx, node, page)
 		if err != nil {
 			return nil, PageInfo{}, err
@@ -69,7 +69,7 @@ func (c *Client) ForceRemoveVolume(ctx context.Context, name string, node *strin
 }
 
 // AcceptVolume makes the directory that is in the place of a volume the volume. CONFLICT: the volume is not REPLACED.
-func (c *Client) AcceptVolume(ctx context.Context, input muster.AcceptVolumeInput) (*Volume, error) {
+func (c *Client) AcceptVolume(ctx context.Context, input model.AcceptVolumeInput) (*Volume, error) {
 	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Volume, error) {
 		answer, err := operations.AcceptVolume(ctx, api, input)
 		if err != nil || answer.AcceptVolume == nil {
@@ -80,7 +80,7 @@ func (c *Client) AcceptVolume(ctx context.Context, input muster.AcceptVolumeInpu
 }
 
 // InstanceWarnings returns a warning for each volume of an app to which an instance outside of apps can write.
-func (c *Client) InstanceWarnings(ctx context.Context, id muster.InstanceID) ([]muster.Warning, error) {
+func (c *Client) InstanceWarnings(ctx context.Context, id model.InstanceID) ([]model.Warning, error) {
 	answer, err := repeat(ctx, c,
 		func(ctx context.Context, api graphql.Client) (*operations.InstanceWarningsResponse, error) {
 			return operations.InstanceWarnings(ctx, api, string(id))

@@ -9,8 +9,8 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Response types for backups of volumes.
@@ -41,37 +41,37 @@ func with[A, V any](
 }
 
 // BackUpVolume starts a backup, and returns its job.
-func (c *Client) BackUpVolume(ctx context.Context, name string) (*muster.VolumeJob, error) {
+func (c *Client) BackUpVolume(ctx context.Context, name string) (*model.VolumeJob, error) {
 	return unwrap(ctx, c, once, with(operations.BackUpVolume, name),
-		func(a *operations.BackUpVolumeResponse) *muster.VolumeJob { return a.BackUpVolume.Job })
+		func(a *operations.BackUpVolumeResponse) *model.VolumeJob { return a.BackUpVolume.Job })
 }
 
 // RestoreVolume starts a restore, and returns its job.
-func (c *Client) RestoreVolume(ctx context.Context, input muster.RestoreVolumeInput) (*muster.VolumeJob, error) {
+func (c *Client) RestoreVolume(ctx context.Context, input model.RestoreVolumeInput) (*model.VolumeJob, error) {
 	return unwrap(ctx, c, once, with(operations.RestoreVolume, input),
-		func(a *operations.RestoreVolumeResponse) *muster.VolumeJob { return a.RestoreVolume.Job })
+		func(a *operations.RestoreVolumeResponse) *model.VolumeJob { return a.RestoreVolume.Job })
 }
 
 // VerifyVolumeBackup starts a test restore of the newest backup of a volume, and returns its job.
-func (c *Client) VerifyVolumeBackup(ctx context.Context, name string) (*muster.VolumeJob, error) {
+func (c *Client) VerifyVolumeBackup(ctx context.Context, name string) (*model.VolumeJob, error) {
 	return unwrap(ctx, c, once, with(operations.VerifyVolumeBackup, name),
-		func(a *operations.VerifyVolumeBackupResponse) *muster.VolumeJob { return a.VerifyVolumeBackup.Job })
+		func(a *operations.VerifyVolumeBackupResponse) *model.VolumeJob { return a.VerifyVolumeBackup.Job })
 }
 
 // ScanVolumeBackups starts to read the list of a volume's backups from its repository, and returns the job.
-func (c *Client) ScanVolumeBackups(ctx context.Context, name string) (*muster.VolumeJob, error) {
+func (c *Client) ScanVolumeBackups(ctx context.Context, name string) (*model.VolumeJob, error) {
 	return unwrap(ctx, c, once, with(operations.ScanVolumeBackups, name),
-		func(a *operations.ScanVolumeBackupsResponse) *muster.VolumeJob { return a.ScanVolumeBackups.Job })
+		func(a *operations.ScanVolumeBackupsResponse) *model.VolumeJob { return a.ScanVolumeBackups.Job })
 }
 
 // CancelVolumeJob fails a job.
-func (c *Client) CancelVolumeJob(ctx context.Context, id string) (*muster.VolumeJob, error) {
+func (c *Client) CancelVolumeJob(ctx context.Context, id string) (*model.VolumeJob, error) {
 	return unwrap(ctx, c, once, with(operations.CancelVolumeJob, id),
-		func(a *operations.CancelVolumeJobResponse) *muster.VolumeJob { return a.CancelVolumeJob.Job })
+		func(a *operations.CancelVolumeJobResponse) *model.VolumeJob { return a.CancelVolumeJob.Job })
 }
 
 // RecoverApp starts the replicas of lost nodes elsewhere, from the backups of their volumes.
-func (c *Client) RecoverApp(ctx context.Context, input muster.RecoverAppInput) (*Recovery, error) {
+func (c *Client) RecoverApp(ctx context.Context, input model.RecoverAppInput) (*Recovery, error) {
 	return unwrap(ctx, c, once, with(operations.RecoverApp, input),
 		func(a *operations.RecoverAppResponse) *Recovery { return a.RecoverApp })
 }
@@ -80,8 +80,8 @@ func (c *Client) RecoverApp(ctx context.Context, input muster.RecoverAppInput) (
 // nil if the volume then has neither a schedule nor backups.
 func (c *Client) ScheduleVolumeBackups(
 	ctx context.Context, name string, every time.Duration,
-) (*muster.VolumeRecord, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*muster.VolumeRecord, error) {
+) (*model.VolumeRecord, error) {
+	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*model.VolumeRecord, error) {
 		answer, err := operations.ScheduleVolumeBackups(ctx, api, name, every)
 		if err != nil {
 			return nil, err
@@ -107,7 +107,7 @@ func (c *Client) RevealVolumeBackupKey(ctx context.Context, reason string) (stri
 }
 
 // AppBackups returns how the volumes of an app are backed up, and their backups.
-func (c *Client) AppBackups(ctx context.Context, id muster.AppID) (*AppBackups, error) {
+func (c *Client) AppBackups(ctx context.Context, id model.AppID) (*AppBackups, error) {
 	found, err := unwrap(ctx, c, repeat, with(operations.ReadAppBackups, string(id)),
 		func(a *operations.ReadAppBackupsResponse) *AppBackups { return a.App })
 	if found == nil && err == nil {
@@ -117,15 +117,15 @@ func (c *Client) AppBackups(ctx context.Context, id muster.AppID) (*AppBackups, 
 }
 
 // VolumeRecord returns the record of a volume, or nil if it belongs to no app and has no backups.
-func (c *Client) VolumeRecord(ctx context.Context, name string) (*muster.VolumeRecord, error) {
+func (c *Client) VolumeRecord(ctx context.Context, name string) (*model.VolumeRecord, error) {
 	return unwrap(ctx, c, repeat, with(operations.VolumeRecordByName, name),
-		func(a *operations.VolumeRecordByNameResponse) *muster.VolumeRecord { return a.VolumeRecord })
+		func(a *operations.VolumeRecordByNameResponse) *model.VolumeRecord { return a.VolumeRecord })
 }
 
 // VolumeJob returns a job. NOT_FOUND: there is none.
-func (c *Client) VolumeJob(ctx context.Context, id string) (*muster.VolumeJob, error) {
+func (c *Client) VolumeJob(ctx context.Context, id string) (*model.VolumeJob, error) {
 	j, err := unwrap(ctx, c, repeat, with(operations.VolumeJobByID, id),
-		func(a *operations.VolumeJobByIDResponse) *muster.VolumeJob { return a.VolumeJob })
+		func(a *operations.VolumeJobByIDResponse) *model.VolumeJob { return a.VolumeJob })
 	if j == nil && err == nil {
 		err = missing("there is no job %q: see muster volume jobs", id)
 	}
@@ -133,8 +133,8 @@ func (c *Client) VolumeJob(ctx context.Context, id string) (*muster.VolumeJob, e
 }
 
 // AllVolumeRecords iterates over the records of volumes, sorted by name. It ends after the first error.
-func (c *Client) AllVolumeRecords(ctx context.Context) iter.Seq2[*muster.VolumeRecord, error] {
-	return all(func(page muster.PageInput) (records []*muster.VolumeRecord, info PageInfo, err error) {
+func (c *Client) AllVolumeRecords(ctx context.Context) iter.Seq2[*model.VolumeRecord, error] {
+	return all(func(page model.PageInput) (records []*model.VolumeRecord, info PageInfo, err error) {
 		answer, err := repeat(ctx, c,
 			func(ctx context.Context, api graphql.Client) (*operations.ListVolumeRecordsResponse, error) {
 				return operations.ListVolumeRecords(ctx, api, page.First, page.After)
@@ -150,8 +150,8 @@ func (c *Client) AllVolumeRecords(ctx context.Context) iter.Seq2[*muster.VolumeR
 }
 
 // AllVolumeJobs iterates over the jobs, oldest first. It ends after the first error.
-func (c *Client) AllVolumeJobs(ctx context.Context) iter.Seq2[*muster.VolumeJob, error] {
-	return all(func(page muster.PageInput) (jobs []*muster.VolumeJob, info PageInfo, err error) {
+func (c *Client) AllVolumeJobs(ctx context.Context) iter.Seq2[*model.VolumeJob, error] {
+	return all(func(page model.PageInput) (jobs []*model.VolumeJob, info PageInfo, err error) {
 		answer, err := repeat(ctx, c,
 			func(ctx context.Context, api graphql.Client) (*operations.ListVolumeJobsResponse, error) {
 				return operations.ListVolumeJobs(ctx, api, page.First, page.After)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Pauses between the connections of a watch. They double from the first to the longest, with a random factor of 0.5 to
@@ -39,27 +39,27 @@ type WatchOptions struct {
 // returns an error (which it returns unchanged), or when the server refuses the watch permanently. If a connection
 // fails, even the first one, it reconnects and resumes after the last event for which each has returned. Nothing is
 // read while each runs.
-func (c *Client) WatchHealth(ctx context.Context, filter *muster.HealthFilter, o WatchOptions, each func(Event) error) error {
+func (c *Client) WatchHealth(ctx context.Context, filter *model.HealthFilter, o WatchOptions, each func(Event) error) error {
 	return c.watch(ctx, subscription{"WatchHealth", operations.WatchHealth_Operation, given(filter)}, o, each)
 }
 
 // WatchNodes watches nodes; see WatchHealth.
-func (c *Client) WatchNodes(ctx context.Context, filter *muster.NodeFilter, o WatchOptions, each func(Event) error) error {
+func (c *Client) WatchNodes(ctx context.Context, filter *model.NodeFilter, o WatchOptions, each func(Event) error) error {
 	return c.watch(ctx, subscription{"WatchNodes", operations.WatchNodes_Operation, given(filter)}, o, each)
 }
 
 // WatchInstances watches instances; see WatchHealth.
-func (c *Client) WatchInstances(ctx context.Context, filter *muster.InstanceFilter, o WatchOptions, each func(Event) error) error {
+func (c *Client) WatchInstances(ctx context.Context, filter *model.InstanceFilter, o WatchOptions, each func(Event) error) error {
 	return c.watch(ctx, subscription{"WatchInstances", operations.WatchInstances_Operation, given(filter)}, o, each)
 }
 
 // WatchServices watches services; see WatchHealth.
-func (c *Client) WatchServices(ctx context.Context, filter *muster.ServiceFilter, o WatchOptions, each func(Event) error) error {
+func (c *Client) WatchServices(ctx context.Context, filter *model.ServiceFilter, o WatchOptions, each func(Event) error) error {
 	return c.watch(ctx, subscription{"WatchServices", operations.WatchServices_Operation, given(filter)}, o, each)
 }
 
 // WatchRegistrations watches the entries of the discovery feed; see WatchHealth.
-func (c *Client) WatchRegistrations(ctx context.Context, filter *muster.RegistrationFilter, o WatchOptions, each func(Event) error) error {
+func (c *Client) WatchRegistrations(ctx context.Context, filter *model.RegistrationFilter, o WatchOptions, each func(Event) error) error {
 	return c.watch(ctx,
 		subscription{"WatchRegistrations", operations.WatchRegistrations_Operation, given(filter)}, o, each)
 }
@@ -138,7 +138,7 @@ func (w *watcher) connection(ctx context.Context) error {
 	}
 	for {
 		event, err := s.next(ctx)
-		if muster.CodeOf(err) == muster.Compacted && w.options.StartOver && w.cursor != "" {
+		if model.CodeOf(err) == model.Compacted && w.options.StartOver && w.cursor != "" {
 			w.cursor, w.void = "", true
 			return &lostError{err}
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/gorilla/websocket"
 	"pgregory.net/rapid"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 var errEnough = errors.New("enough")
@@ -163,7 +163,7 @@ func TestWatch_Compacted(t *testing.T) {
 	}
 	t.Run("ends", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			if err := play(t, client.WatchOptions{Since: "c1"}); muster.CodeOf(err) != muster.Compacted {
+			if err := play(t, client.WatchOptions{Since: "c1"}); model.CodeOf(err) != model.Compacted {
 				t.Errorf("got %v, want COMPACTED", err)
 			}
 		})
@@ -181,7 +181,7 @@ func TestWatch_Compacted(t *testing.T) {
 func TestWatch_DoesNotCountAnEventThatWasNotTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, c := newStage(t, opened(func(p *peer) { p.event("CHANGE", p.since()+1); p.drain() }))
-		mine := &muster.Error{Code: muster.Unavailable, Message: "mine"} // even one that looks like a loss
+		mine := &model.Error{Code: model.Unavailable, Message: "mine"} // even one that looks like a loss
 		err := c.WatchHealth(t.Context(), nil, client.WatchOptions{Since: "c4"}, func(client.Event) error { return mine })
 		if err != error(mine) {
 			t.Errorf("got %v, want the callback's own error", err)
@@ -239,19 +239,19 @@ func TestWatch_EndsInEachStateWithItsContext(t *testing.T) {
 }
 
 func TestWatch_AsksForWhatItsCallerWants(t *testing.T) {
-	id, node := muster.InstanceID("i-1"), "a"
+	id, node := model.InstanceID("i-1"), "a"
 	watches := map[string]struct {
 		watch func(context.Context, *client.Client, func(client.Event) error) error
 		want  string
 	}{
 		"health": {func(ctx context.Context, c *client.Client, each func(client.Event) error) error {
-			return c.WatchHealth(ctx, &muster.HealthFilter{InstanceID: &id}, client.WatchOptions{}, each)
+			return c.WatchHealth(ctx, &model.HealthFilter{InstanceID: &id}, client.WatchOptions{}, each)
 		}, `{"filter":{"instanceId":"i-1"},"initial":true}`},
 		"nodes from now": {func(ctx context.Context, c *client.Client, each func(client.Event) error) error {
-			return c.WatchNodes(ctx, &muster.NodeFilter{Status: []muster.NodeStatus{muster.Healthy}}, client.WatchOptions{FromNow: true}, each)
+			return c.WatchNodes(ctx, &model.NodeFilter{Status: []model.NodeStatus{model.Healthy}}, client.WatchOptions{FromNow: true}, each)
 		}, `{"filter":{"status":["HEALTHY"]},"initial":false}`},
 		"instances since": {func(ctx context.Context, c *client.Client, each func(client.Event) error) error {
-			return c.WatchInstances(ctx, &muster.InstanceFilter{NodeID: &node}, client.WatchOptions{Since: "c3"}, each)
+			return c.WatchInstances(ctx, &model.InstanceFilter{NodeID: &node}, client.WatchOptions{Since: "c3"}, each)
 		}, `{"filter":{"nodeId":"a"},"since":"c3"}`},
 	}
 	for name, w := range watches {
@@ -265,7 +265,7 @@ func TestWatch_AsksForWhatItsCallerWants(t *testing.T) {
 					p.drain()
 				}))
 				err := w.watch(t.Context(), c, func(e client.Event) error {
-					if e.ObjectID != "n-1" || e.Kind != muster.KindNode || e.Cursor != "c1" || e.Node.ID != "a" {
+					if e.ObjectID != "n-1" || e.Kind != model.KindNode || e.Cursor != "c1" || e.Node.ID != "a" {
 						t.Errorf("the event was read as %+v", e)
 					}
 					return errEnough

@@ -5,9 +5,9 @@ import (
 
 	"github.com/Khan/genqlient/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Why explains the state of an object or of the cluster.
@@ -37,9 +37,9 @@ func (c *Client) Why(ctx context.Context, id string, changes int) (*Why, error) 
 
 // PendingBecause returns the reasons why nodes cannot run a waiting instance, for up to 100 nodes. It is nil if the
 // instance does not wait. It returns NOT_FOUND if there is no such instance.
-func (c *Client) PendingBecause(ctx context.Context, id muster.InstanceID) ([]muster.Refusal, error) {
+func (c *Client) PendingBecause(ctx context.Context, id model.InstanceID) ([]model.Refusal, error) {
 	answer, err := repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*operations.ListRefusalsResponse, error) {
-		return operations.ListRefusals(ctx, api, string(id), muster.MaxPage)
+		return operations.ListRefusals(ctx, api, string(id), model.MaxPage)
 	})
 	switch {
 	case err != nil:

@@ -3,8 +3,8 @@ package graph
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -13,25 +13,25 @@ type appResolver struct{ *Resolver }
 // App returns the resolvers of an app's fields.
 func (r *Resolver) App() generated.AppResolver { return &appResolver{r} }
 
-func (r *appResolver) Releases(ctx context.Context, a *muster.App) ([]*muster.Release, error) {
+func (r *appResolver) Releases(ctx context.Context, a *model.App) ([]*model.Release, error) {
 	return r.at(ctx).Releases(a), nil
 }
 
-func (r *appResolver) Services(ctx context.Context, a *muster.App) ([]*muster.Service, error) {
+func (r *appResolver) Services(ctx context.Context, a *model.App) ([]*model.Service, error) {
 	return r.at(ctx).ReplicasOf(a), nil
 }
 
-func (r *queryResolver) App(ctx context.Context, id string) (*muster.App, error) {
-	return r.registry.Seen(ctx).App(muster.AppID(id)), nil
+func (r *queryResolver) App(ctx context.Context, id string) (*model.App, error) {
+	return r.registry.Seen(ctx).App(model.AppID(id)), nil
 }
 
 func (r *queryResolver) Apps(
-	ctx context.Context, filter *muster.AppFilter, first *int, after *string,
-) (*muster.AppConnection, error) {
-	return r.registry.Seen(ctx).Apps(filter, muster.PageInput{First: first, After: after})
+	ctx context.Context, filter *model.AppFilter, first *int, after *string,
+) (*model.AppConnection, error) {
+	return r.registry.Seen(ctx).Apps(filter, model.PageInput{First: first, After: after})
 }
 
-func (r *queryResolver) PlanApp(ctx context.Context, input muster.DeployAppInput) (*muster.AppPlan, error) {
+func (r *queryResolver) PlanApp(ctx context.Context, input model.DeployAppInput) (*model.AppPlan, error) {
 	if err := asked(input.Checks); err != nil {
 		return nil, err
 	}
@@ -39,8 +39,8 @@ func (r *queryResolver) PlanApp(ctx context.Context, input muster.DeployAppInput
 }
 
 func (r *subscriptionResolver) AppChanges(
-	ctx context.Context, _ *muster.Cursor, _ *bool, filter *muster.AppFilter,
-) (<-chan *muster.Event, error) {
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.AppFilter,
+) (<-chan *model.Event, error) {
 	return r.registry.WatchApps(ctx, filter, watch.Request{})
 }
 
@@ -53,7 +53,7 @@ func pointers[T any](list []T) []*T {
 }
 
 func (r *mutationResolver) DeployApp(
-	ctx context.Context, input muster.DeployAppInput,
+	ctx context.Context, input model.DeployAppInput,
 ) (*generated.DeployAppPayload, error) {
 	if err := asked(input.Checks); err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (r *mutationResolver) DeployApp(
 }
 
 func (r *mutationResolver) ScaleApp(
-	ctx context.Context, input muster.ScaleAppInput,
+	ctx context.Context, input model.ScaleAppInput,
 ) (*generated.ScaleAppPayload, error) {
 	d, err := r.registry.ScaleAppWithWarnings(ctx, input)
 	if err != nil {
@@ -81,7 +81,7 @@ func (r *mutationResolver) ScaleApp(
 }
 
 func (r *mutationResolver) RollbackApp(
-	ctx context.Context, input muster.RollbackAppInput,
+	ctx context.Context, input model.RollbackAppInput,
 ) (*generated.RollbackAppPayload, error) {
 	d, err := r.registry.RollbackApp(ctx, input)
 	if err != nil {
@@ -94,7 +94,7 @@ func (r *mutationResolver) RollbackApp(
 }
 
 func (r *mutationResolver) RestartApp(
-	ctx context.Context, input muster.RestartAppInput,
+	ctx context.Context, input model.RestartAppInput,
 ) (*generated.RestartAppPayload, error) {
 	d, err := r.registry.RestartApp(ctx, input)
 	if err != nil {
@@ -108,7 +108,7 @@ func (r *mutationResolver) RestartApp(
 func (r *mutationResolver) StopApp(
 	ctx context.Context, input generated.StopAppInput,
 ) (*generated.StopAppPayload, error) {
-	a, revision, err := r.registry.StopApp(ctx, muster.AppID(input.ID))
+	a, revision, err := r.registry.StopApp(ctx, model.AppID(input.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (r *mutationResolver) StopApp(
 func (r *mutationResolver) StartApp(
 	ctx context.Context, input generated.StartAppInput,
 ) (*generated.StartAppPayload, error) {
-	a, revision, err := r.registry.StartApp(ctx, muster.AppID(input.ID))
+	a, revision, err := r.registry.StartApp(ctx, model.AppID(input.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ func (r *mutationResolver) StartApp(
 func (r *mutationResolver) RemoveApp(
 	ctx context.Context, input generated.RemoveAppInput,
 ) (*generated.RemoveAppPayload, error) {
-	a, revision, err := r.registry.RemoveApp(ctx, muster.AppID(input.ID))
+	a, revision, err := r.registry.RemoveApp(ctx, model.AppID(input.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +138,7 @@ func (r *mutationResolver) RemoveApp(
 func (r *mutationResolver) PauseRollout(
 	ctx context.Context, input generated.PauseRolloutInput,
 ) (*generated.PauseRolloutPayload, error) {
-	a, revision, err := r.registry.PauseRollout(ctx, muster.AppID(input.ID))
+	a, revision, err := r.registry.PauseRollout(ctx, model.AppID(input.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func (r *mutationResolver) PauseRollout(
 func (r *mutationResolver) ResumeRollout(
 	ctx context.Context, input generated.ResumeRolloutInput,
 ) (*generated.ResumeRolloutPayload, error) {
-	a, revision, err := r.registry.ResumeRollout(ctx, muster.AppID(input.ID))
+	a, revision, err := r.registry.ResumeRollout(ctx, model.AppID(input.ID))
 	if err != nil {
 		return nil, err
 	}

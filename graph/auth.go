@@ -5,8 +5,8 @@ import (
 
 	"github.com/99designs/gqlgen/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -15,8 +15,8 @@ type gate struct{ registry *registry.Registry }
 
 // auth implements @auth. It returns UNAUTHENTICATED without an access key, and FORBIDDEN if the key's role is not
 // sufficient.
-func (g gate) auth(ctx context.Context, _ any, next graphql.Resolver, requires muster.Access) (any, error) {
-	p := muster.PrincipalOf(ctx)
+func (g gate) auth(ctx context.Context, _ any, next graphql.Resolver, requires model.Access) (any, error) {
+	p := model.PrincipalOf(ctx)
 	field := graphql.GetFieldContext(ctx)
 	if err := p.Check(requires); err != nil {
 		g.registry.AuditRefused(doing(ctx, transport.Caller(ctx), field), err)
@@ -26,7 +26,7 @@ func (g gate) auth(ctx context.Context, _ any, next graphql.Resolver, requires m
 		return next(ctx)
 	}
 	p = doing(ctx, p, field)
-	out, err := next(muster.WithPrincipal(ctx, p))
+	out, err := next(model.WithPrincipal(ctx, p))
 	if err != nil {
 		g.registry.AuditRefused(p, err)
 	}
@@ -34,12 +34,12 @@ func (g gate) auth(ctx context.Context, _ any, next graphql.Resolver, requires m
 }
 
 // changes reports whether a field belongs in the audit log: all mutations except the frequent ones of agents.
-func changes(field *graphql.FieldContext, requires muster.Access) bool {
-	return field.Object == "Mutation" && requires != muster.ForNode
+func changes(field *graphql.FieldContext, requires model.Access) bool {
+	return field.Object == "Mutation" && requires != model.ForNode
 }
 
 // doing returns the principal with the action and target that it is about to perform.
-func doing(ctx context.Context, p muster.Principal, field *graphql.FieldContext) muster.Principal {
+func doing(ctx context.Context, p model.Principal, field *graphql.FieldContext) model.Principal {
 	p.Action, p.Target = field.Field.Name, targetOf(ctx, field)
 	return p
 }

@@ -3,11 +3,11 @@ package graph
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
 )
 
-func (r *queryResolver) CertificateAuthorities(context.Context) ([]*muster.CertificateAuthority, error) {
+func (r *queryResolver) CertificateAuthorities(context.Context) ([]*model.CertificateAuthority, error) {
 	return r.registry.Authorities(), nil
 }
 

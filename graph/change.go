@@ -3,11 +3,11 @@ package graph
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-func (r *queryResolver) Changes(ctx context.Context, since *muster.Cursor, objectID *string, first *int) (*muster.ChangeConnection, error) {
+func (r *queryResolver) Changes(ctx context.Context, since *model.Cursor, objectID *string, first *int) (*model.ChangeConnection, error) {
 	return r.registry.Changes(ctx, since, objectID, first)
 }
 
@@ -15,19 +15,19 @@ func (r *queryResolver) Changes(ctx context.Context, since *muster.Cursor, objec
 // these share one call of the resolver. Resolvers therefore ignore both.
 
 func (r *subscriptionResolver) HealthChanges(
-	ctx context.Context, _ *muster.Cursor, _ *bool, filter *muster.HealthFilter,
-) (<-chan *muster.Event, error) {
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.HealthFilter,
+) (<-chan *model.Event, error) {
 	return r.registry.WatchHealth(ctx, filter, watch.Request{})
 }
 
 func (r *subscriptionResolver) NodeChanges(
-	ctx context.Context, _ *muster.Cursor, _ *bool, filter *muster.NodeFilter,
-) (<-chan *muster.Event, error) {
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.NodeFilter,
+) (<-chan *model.Event, error) {
 	return r.registry.WatchNodes(ctx, filter, watch.Request{})
 }
 
 func (r *subscriptionResolver) InstanceChanges(
-	ctx context.Context, _ *muster.Cursor, _ *bool, filter *muster.InstanceFilter,
-) (<-chan *muster.Event, error) {
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.InstanceFilter,
+) (<-chan *model.Event, error) {
 	return r.registry.WatchInstances(ctx, filter, watch.Request{})
 }

@@ -3,15 +3,15 @@ package graph
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
 )
 
-func (r *queryResolver) ClusterHealth(ctx context.Context) (*muster.ClusterHealth, error) {
+func (r *queryResolver) ClusterHealth(ctx context.Context) (*model.ClusterHealth, error) {
 	return r.registry.Seen(ctx).ClusterHealth(), nil
 }
 
-func (r *queryResolver) ServerInfo(context.Context) (*muster.ServerInfo, error) {
+func (r *queryResolver) ServerInfo(context.Context) (*model.ServerInfo, error) {
 	return r.registry.ServerInfo(), nil
 }
 

@@ -14,9 +14,9 @@ import (
 
 	"github.com/99designs/gqlgen/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
 	"github.com/muster-cloud/muster/registry/watch"
@@ -27,7 +27,7 @@ type deafAgents struct{}
 
 func (deafAgents) Nudge(context.Context, registry.Nudge) error { return nil }
 
-func (deafAgents) Identify(context.Context, *muster.Node) (muster.NodeUID, int64, error) {
+func (deafAgents) Identify(context.Context, *model.Node) (model.NodeUID, int64, error) {
 	return "", 0, fmt.Errorf("nobody answers")
 }
 
@@ -40,8 +40,8 @@ type api struct {
 
 func newAPI(t *testing.T) *api { return newAPIWith(t, true, transport.Options{}) }
 
-func authenticateAs(p *muster.Principal) func(context.Context, *http.Request, map[string]any) (muster.Principal, error) {
-	return func(context.Context, *http.Request, map[string]any) (muster.Principal, error) { return *p, nil }
+func authenticateAs(p *model.Principal) func(context.Context, *http.Request, map[string]any) (model.Principal, error) {
+	return func(context.Context, *http.Request, map[string]any) (model.Principal, error) { return *p, nil }
 }
 
 func newAPIWith(t *testing.T, shortcuts bool, options transport.Options) *api {

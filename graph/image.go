@@ -3,19 +3,19 @@ package graph
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
 )
 
-func (r *queryResolver) Image(_ context.Context, name string) (*muster.Image, error) {
-	if err := muster.CheckImageName("name", name); err != nil {
+func (r *queryResolver) Image(_ context.Context, name string) (*model.Image, error) {
+	if err := model.CheckImageName("name", name); err != nil {
 		return nil, err
 	}
 	return r.registry.Image(name), nil
 }
 
-func (r *queryResolver) Images(_ context.Context, first *int, after *string) (*muster.ImageConnection, error) {
-	return r.registry.Images(muster.PageInput{First: first, After: after})
+func (r *queryResolver) Images(_ context.Context, first *int, after *string) (*model.ImageConnection, error) {
+	return r.registry.Images(model.PageInput{First: first, After: after})
 }
 
 func (r *mutationResolver) RemoveImage(ctx context.Context, input generated.RemoveImageInput) (*generated.RemoveImagePayload, error) {
@@ -30,12 +30,12 @@ func (r *Resolver) Image() generated.ImageResolver { return &imageResolver{r} }
 
 type imageResolver struct{ *Resolver }
 
-func (r *imageResolver) SharedSize(_ context.Context, i *muster.Image) (int64, error) {
+func (r *imageResolver) SharedSize(_ context.Context, i *model.Image) (int64, error) {
 	return r.registry.SharedSize(i), nil
 }
 
-func (r *queryResolver) ImageTag(ctx context.Context, name string) (*muster.ImageTag, error) {
-	if err := muster.CheckImageName("name", name); err != nil {
+func (r *queryResolver) ImageTag(ctx context.Context, name string) (*model.ImageTag, error) {
+	if err := model.CheckImageName("name", name); err != nil {
 		return nil, err
 	}
 	return r.registry.ImageTag(ctx, name), nil
@@ -45,12 +45,12 @@ func (r *queryResolver) StoredLayers(ctx context.Context, digests []string) ([]s
 	return r.registry.StoredLayers(ctx, digests)
 }
 
-func (r *queryResolver) RegistryLogins(ctx context.Context) ([]*muster.RegistryLogin, error) {
+func (r *queryResolver) RegistryLogins(ctx context.Context) ([]*model.RegistryLogin, error) {
 	return r.registry.RegistryLogins(ctx)
 }
 
 func (r *mutationResolver) PullImage(
-	ctx context.Context, input muster.PullImageInput,
+	ctx context.Context, input model.PullImageInput,
 ) (*generated.PullImagePayload, error) {
 	pull, revision, err := r.registry.PullImage(ctx, input)
 	if err != nil {
@@ -60,7 +60,7 @@ func (r *mutationResolver) PullImage(
 }
 
 func (r *mutationResolver) LoginRegistry(
-	ctx context.Context, input muster.RegistryLogin,
+	ctx context.Context, input model.RegistryLogin,
 ) (*generated.LoginRegistryPayload, error) {
 	login, revision, err := r.registry.LoginRegistry(ctx, input)
 	if err != nil {

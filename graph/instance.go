@@ -3,26 +3,26 @@ package graph
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
 )
 
-func (r *queryResolver) Instance(ctx context.Context, id string) (*muster.Instance, error) {
-	if err := muster.CheckID("id", id); err != nil {
+func (r *queryResolver) Instance(ctx context.Context, id string) (*model.Instance, error) {
+	if err := model.CheckID("id", id); err != nil {
 		return nil, err
 	}
 	return r.registry.Seen(ctx).FindInstance(id)
 }
 
-func (r *queryResolver) Instances(ctx context.Context, filter *muster.InstanceFilter, first *int, after *string) (*muster.InstanceConnection, error) {
-	return r.registry.Seen(ctx).Instances(filter, muster.PageInput{First: first, After: after})
+func (r *queryResolver) Instances(ctx context.Context, filter *model.InstanceFilter, first *int, after *string) (*model.InstanceConnection, error) {
+	return r.registry.Seen(ctx).Instances(filter, model.PageInput{First: first, After: after})
 }
 
-func (r *queryResolver) InstanceTypes(context.Context) ([]*muster.InstanceTypeInfo, error) {
-	return muster.InstanceTypes(), nil
+func (r *queryResolver) InstanceTypes(context.Context) ([]*model.InstanceTypeInfo, error) {
+	return model.InstanceTypes(), nil
 }
 
-func (r *mutationResolver) ReportInstances(ctx context.Context, input muster.ReportInstancesInput) (*generated.ReportInstancesPayload, error) {
+func (r *mutationResolver) ReportInstances(ctx context.Context, input model.ReportInstancesInput) (*generated.ReportInstancesPayload, error) {
 	remove, revision, err := r.registry.ReportInstances(ctx, input)
 	if err != nil {
 		return nil, err
@@ -30,7 +30,7 @@ func (r *mutationResolver) ReportInstances(ctx context.Context, input muster.Rep
 	return &generated.ReportInstancesPayload{Remove: remove, Revision: revision}, nil
 }
 
-func (r *mutationResolver) LaunchInstance(ctx context.Context, input muster.LaunchInstanceInput) (*generated.LaunchInstancePayload, error) {
+func (r *mutationResolver) LaunchInstance(ctx context.Context, input model.LaunchInstanceInput) (*generated.LaunchInstancePayload, error) {
 	i, revision, err := r.registry.LaunchInstance(ctx, input)
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func (r *mutationResolver) LaunchInstance(ctx context.Context, input muster.Laun
 }
 
 func (r *mutationResolver) StartInstance(ctx context.Context, input generated.StartInstanceInput) (*generated.StartInstancePayload, error) {
-	i, revision, err := r.registry.StartInstance(ctx, muster.InstanceID(input.ID))
+	i, revision, err := r.registry.StartInstance(ctx, model.InstanceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func (r *mutationResolver) StartInstance(ctx context.Context, input generated.St
 }
 
 func (r *mutationResolver) StopInstance(ctx context.Context, input generated.StopInstanceInput) (*generated.StopInstancePayload, error) {
-	i, revision, err := r.registry.StopInstance(ctx, muster.InstanceID(input.ID))
+	i, revision, err := r.registry.StopInstance(ctx, model.InstanceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (r *mutationResolver) StopInstance(ctx context.Context, input generated.Sto
 }
 
 func (r *mutationResolver) RestartInstance(ctx context.Context, input generated.RestartInstanceInput) (*generated.RestartInstancePayload, error) {
-	i, revision, err := r.registry.RestartInstance(ctx, muster.InstanceID(input.ID))
+	i, revision, err := r.registry.RestartInstance(ctx, model.InstanceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -63,14 +63,14 @@ func (r *mutationResolver) RestartInstance(ctx context.Context, input generated.
 }
 
 func (r *mutationResolver) AdoptInstance(ctx context.Context, input generated.AdoptInstanceInput) (*generated.AdoptInstancePayload, error) {
-	i, revision, err := r.registry.AdoptInstance(ctx, muster.InstanceID(input.ID))
+	i, revision, err := r.registry.AdoptInstance(ctx, model.InstanceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
 	return &generated.AdoptInstancePayload{Instance: i, Revision: revision}, nil
 }
 
-func (r *mutationResolver) LabelInstance(ctx context.Context, input muster.LabelInput) (*generated.LabelInstancePayload, error) {
+func (r *mutationResolver) LabelInstance(ctx context.Context, input model.LabelInput) (*generated.LabelInstancePayload, error) {
 	i, revision, err := r.registry.LabelInstance(ctx, input)
 	if err != nil {
 		return nil, err
@@ -79,33 +79,33 @@ func (r *mutationResolver) LabelInstance(ctx context.Context, input muster.Label
 }
 
 func (r *mutationResolver) TerminateInstance(ctx context.Context, input generated.TerminateInstanceInput) (*generated.TerminateInstancePayload, error) {
-	i, revision, err := r.registry.TerminateInstance(ctx, muster.InstanceID(input.ID))
+	i, revision, err := r.registry.TerminateInstance(ctx, model.InstanceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
 	return &generated.TerminateInstancePayload{Instance: i, Revision: revision}, nil
 }
 
-func (r *instanceResolver) UnhealthyBecause(ctx context.Context, i *muster.Instance) (*muster.Evidence, error) {
+func (r *instanceResolver) UnhealthyBecause(ctx context.Context, i *model.Instance) (*model.Evidence, error) {
 	return r.at(ctx).InstanceEvidence(i), nil
 }
 
-func (r *instanceResolver) PendingBecause(ctx context.Context, i *muster.Instance, first *int) ([]*muster.Refusal, error) {
+func (r *instanceResolver) PendingBecause(ctx context.Context, i *model.Instance, first *int) ([]*model.Refusal, error) {
 	return r.at(ctx).Seen(ctx).PendingBecause(i, first)
 }
 
-func (r *instanceResolver) Usage(ctx context.Context, i *muster.Instance) (*muster.Usage, error) {
+func (r *instanceResolver) Usage(ctx context.Context, i *model.Instance) (*model.Usage, error) {
 	return r.at(ctx).InstanceUsage(i), nil
 }
 
 // Node returns null while the instance is PENDING, and after its node was pruned or removed.
-func (r *instanceResolver) Node(ctx context.Context, i *muster.Instance) (*muster.Node, error) {
+func (r *instanceResolver) Node(ctx context.Context, i *model.Instance) (*model.Node, error) {
 	if i.NodeUID == "" {
 		return nil, nil
 	}
 	return r.at(ctx).Seen(ctx).Node(string(i.NodeUID)), nil
 }
 
-func (r *instanceResolver) Changes(ctx context.Context, i *muster.Instance, first *int) ([]*muster.Change, error) {
+func (r *instanceResolver) Changes(ctx context.Context, i *model.Instance, first *int) ([]*model.Change, error) {
 	return r.lastChanges(ctx, string(i.ID), first)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/vikstrous/dataloadgen"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -25,7 +25,7 @@ type changesOf struct {
 }
 
 type loaders struct {
-	changes *dataloadgen.Loader[changesOf, []*muster.Change]
+	changes *dataloadgen.Loader[changesOf, []*model.Change]
 }
 
 type loadersKey struct{}
@@ -34,7 +34,7 @@ type loadersKey struct{}
 // list's elements into one.
 func Loaders(r *registry.Registry) graphql.ResponseMiddleware {
 	return func(ctx context.Context, next graphql.ResponseHandler) *graphql.Response {
-		l := &loaders{changes: dataloadgen.NewLoader(func(ctx context.Context, keys []changesOf) ([][]*muster.Change, []error) {
+		l := &loaders{changes: dataloadgen.NewLoader(func(ctx context.Context, keys []changesOf) ([][]*model.Change, []error) {
 			return readChanges(ctx, r, keys)
 		}, dataloadgen.WithWait(gather))}
 		return next(context.WithValue(ctx, loadersKey{}, l))
@@ -42,12 +42,12 @@ func Loaders(r *registry.Registry) graphql.ResponseMiddleware {
 }
 
 // readChanges reads the changes of all requested objects, with one query for each distinct length.
-func readChanges(ctx context.Context, r *registry.Registry, keys []changesOf) ([][]*muster.Change, []error) {
+func readChanges(ctx context.Context, r *registry.Registry, keys []changesOf) ([][]*model.Change, []error) {
 	ids := map[int][]string{}
 	for _, k := range keys {
 		ids[k.first] = append(ids[k.first], k.objectID)
 	}
-	found := map[changesOf][]*muster.Change{}
+	found := map[changesOf][]*model.Change{}
 	for first, group := range ids {
 		changes, err := r.LastChanges(ctx, group, first)
 		if err != nil {
@@ -57,20 +57,20 @@ func readChanges(ctx context.Context, r *registry.Registry, keys []changesOf) ([
 			found[changesOf{id, first}] = list
 		}
 	}
-	out := make([][]*muster.Change, len(keys))
+	out := make([][]*model.Change, len(keys))
 	for i, k := range keys {
 		if out[i] = found[k]; out[i] == nil {
-			out[i] = []*muster.Change{}
+			out[i] = []*model.Change{}
 		}
 	}
 	return out, nil
 }
 
-func (r *Resolver) lastChanges(ctx context.Context, objectID string, first *int) ([]*muster.Change, error) {
+func (r *Resolver) lastChanges(ctx context.Context, objectID string, first *int) ([]*model.Change, error) {
 	n := defaultChanges
 	if first != nil {
 		var err error
-		if n, err = (muster.PageInput{First: first}).Limit(); err != nil {
+		if n, err = (model.PageInput{First: first}).Limit(); err != nil {
 			return nil, err
 		}
 	}

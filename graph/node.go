@@ -4,34 +4,34 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
 )
 
-func (r *queryResolver) Node(ctx context.Context, id string) (*muster.Node, error) {
-	if err := muster.CheckID("id", id); err != nil {
+func (r *queryResolver) Node(ctx context.Context, id string) (*model.Node, error) {
+	if err := model.CheckID("id", id); err != nil {
 		return nil, err
 	}
 	return r.registry.Seen(ctx).Node(id), nil
 }
 
-func (r *queryResolver) Nodes(ctx context.Context, filter *muster.NodeFilter, first *int, after *string) (*muster.NodeConnection, error) {
-	return r.registry.Seen(ctx).Nodes(filter, muster.PageInput{First: first, After: after})
+func (r *queryResolver) Nodes(ctx context.Context, filter *model.NodeFilter, first *int, after *string) (*model.NodeConnection, error) {
+	return r.registry.Seen(ctx).Nodes(filter, model.PageInput{First: first, After: after})
 }
 
-func (r *queryResolver) Assignments(ctx context.Context, uid string, incarnation int64) (*muster.Assignments, error) {
-	return r.registry.Assignments(ctx, muster.NodeUID(uid), incarnation)
+func (r *queryResolver) Assignments(ctx context.Context, uid string, incarnation int64) (*model.Assignments, error) {
+	return r.registry.Assignments(ctx, model.NodeUID(uid), incarnation)
 }
 
-func (r *queryResolver) Peers(ctx context.Context, uid string, incarnation int64) (*muster.Peers, error) {
-	return r.registry.Peers(ctx, muster.NodeUID(uid), incarnation)
+func (r *queryResolver) Peers(ctx context.Context, uid string, incarnation int64) (*model.Peers, error) {
+	return r.registry.Peers(ctx, model.NodeUID(uid), incarnation)
 }
 
-func (r *queryResolver) PeerChanges(ctx context.Context, uid string, incarnation int64, since string) (*muster.PeerChanges, error) {
-	return r.registry.PeerChanges(ctx, muster.NodeUID(uid), incarnation, since)
+func (r *queryResolver) PeerChanges(ctx context.Context, uid string, incarnation int64, since string) (*model.PeerChanges, error) {
+	return r.registry.PeerChanges(ctx, model.NodeUID(uid), incarnation, since)
 }
 
-func (r *mutationResolver) RegisterNode(ctx context.Context, input muster.RegisterNodeInput) (*generated.RegisterNodePayload, error) {
+func (r *mutationResolver) RegisterNode(ctx context.Context, input model.RegisterNodeInput) (*generated.RegisterNodePayload, error) {
 	out, err := r.registry.RegisterNode(ctx, input)
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func (r *mutationResolver) RegisterNode(ctx context.Context, input muster.Regist
 	return &generated.RegisterNodePayload{Node: out.Node, Server: r.registry.ServerInfo(), Remove: out.Remove, Revision: out.Revision}, nil
 }
 
-func (r *mutationResolver) Heartbeat(ctx context.Context, input muster.HeartbeatInput) (*muster.Beat, error) {
+func (r *mutationResolver) Heartbeat(ctx context.Context, input model.HeartbeatInput) (*model.Beat, error) {
 	return r.registry.Heartbeat(ctx, input)
 }
 
@@ -59,7 +59,7 @@ func (r *mutationResolver) UncordonNode(ctx context.Context, input generated.Unc
 	return &generated.UncordonNodePayload{Node: n, Revision: revision}, nil
 }
 
-func (r *mutationResolver) DrainNode(ctx context.Context, input muster.DrainNodeInput) (*generated.DrainNodePayload, error) {
+func (r *mutationResolver) DrainNode(ctx context.Context, input model.DrainNodeInput) (*generated.DrainNodePayload, error) {
 	n, revision, err := r.registry.DrainNode(ctx, input)
 	if err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (r *mutationResolver) DrainNode(ctx context.Context, input muster.DrainNode
 	return &generated.DrainNodePayload{Node: n, Revision: revision}, nil
 }
 
-func (r *mutationResolver) LabelNode(ctx context.Context, input muster.LabelInput) (*generated.LabelNodePayload, error) {
+func (r *mutationResolver) LabelNode(ctx context.Context, input model.LabelInput) (*generated.LabelNodePayload, error) {
 	n, revision, err := r.registry.LabelNode(ctx, input)
 	if err != nil {
 		return nil, err
@@ -95,40 +95,40 @@ func (r *mutationResolver) ForgetNode(ctx context.Context, input generated.Forge
 	return &generated.ForgetNodePayload{Node: n, Revision: revision}, nil
 }
 
-func (r *nodeResolver) UnhealthyBecause(ctx context.Context, n *muster.Node) (*muster.Evidence, error) {
+func (r *nodeResolver) UnhealthyBecause(ctx context.Context, n *model.Node) (*model.Evidence, error) {
 	return r.at(ctx).NodeEvidence(n), nil
 }
 
-func (r *nodeResolver) LastSeen(ctx context.Context, n *muster.Node) (*time.Time, error) {
+func (r *nodeResolver) LastSeen(ctx context.Context, n *model.Node) (*time.Time, error) {
 	if at := r.at(ctx).LastSeen(n); !at.IsZero() || !r.at(ctx).IsPast() {
 		return &at, nil
 	}
 	return nil, nil
 }
 
-func (r *nodeResolver) DesiredRevision(ctx context.Context, n *muster.Node) (int64, error) {
+func (r *nodeResolver) DesiredRevision(ctx context.Context, n *model.Node) (int64, error) {
 	return r.at(ctx).DesiredRevision(n), nil
 }
 
-func (r *nodeResolver) Allocated(ctx context.Context, n *muster.Node) (*muster.Capacity, error) {
+func (r *nodeResolver) Allocated(ctx context.Context, n *model.Node) (*model.Capacity, error) {
 	return r.at(ctx).Allocated(n), nil
 }
 
-func (r *nodeResolver) Free(ctx context.Context, n *muster.Node) (*muster.Capacity, error) {
+func (r *nodeResolver) Free(ctx context.Context, n *model.Node) (*model.Capacity, error) {
 	return r.at(ctx).Free(n), nil
 }
 
-func (r *nodeResolver) Usage(ctx context.Context, n *muster.Node) (*muster.Usage, error) {
+func (r *nodeResolver) Usage(ctx context.Context, n *model.Node) (*model.Usage, error) {
 	return r.at(ctx).NodeUsage(n), nil
 }
 
-func (r *nodeResolver) Instances(ctx context.Context, n *muster.Node, first *int, after *string) (*muster.InstanceConnection, error) {
+func (r *nodeResolver) Instances(ctx context.Context, n *model.Node, first *int, after *string) (*model.InstanceConnection, error) {
 	uid := string(n.UID)
-	return r.at(ctx).Seen(ctx).Instances(&muster.InstanceFilter{NodeID: &uid},
-		muster.PageInput{First: first, After: after})
+	return r.at(ctx).Seen(ctx).Instances(&model.InstanceFilter{NodeID: &uid},
+		model.PageInput{First: first, After: after})
 }
 
-func (r *nodeResolver) Changes(ctx context.Context, n *muster.Node, first *int) ([]*muster.Change, error) {
+func (r *nodeResolver) Changes(ctx context.Context, n *model.Node, first *int) ([]*model.Change, error) {
 	return r.lastChanges(ctx, string(n.UID), first)
 }
 
@@ -140,6 +140,6 @@ func value[T any](p *T) (v T) {
 	return v
 }
 
-func (r *queryResolver) PlanDrain(ctx context.Context, id string) ([]*muster.Move, error) {
+func (r *queryResolver) PlanDrain(ctx context.Context, id string) ([]*model.Move, error) {
 	return r.registry.PlanDrain(ctx, id)
 }

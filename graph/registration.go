@@ -3,24 +3,24 @@ package graph
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-func (r *queryResolver) Registrations(_ context.Context, cluster, protocol, service, address *string, preferred *bool) (*muster.Registrations, error) {
-	f := muster.RegistrationFilter{Cluster: value(cluster), Protocol: value(protocol), Service: value(service), Address: value(address)}
+func (r *queryResolver) Registrations(_ context.Context, cluster, protocol, service, address *string, preferred *bool) (*model.Registrations, error) {
+	f := model.RegistrationFilter{Cluster: value(cluster), Protocol: value(protocol), Service: value(service), Address: value(address)}
 	return r.registry.Registrations(f, value(preferred))
 }
 
 func (r *subscriptionResolver) RegistrationChanges(
-	ctx context.Context, _ *muster.Cursor, _ *bool, filter *muster.RegistrationFilter,
-) (<-chan *muster.Event, error) {
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.RegistrationFilter,
+) (<-chan *model.Event, error) {
 	return r.registry.WatchRegistrations(ctx, value(filter), watch.Request{})
 }
 
-func (r *mutationResolver) Register(ctx context.Context, input muster.RegisterInput) (*generated.RegisterPayload, error) {
+func (r *mutationResolver) Register(ctx context.Context, input model.RegisterInput) (*generated.RegisterPayload, error) {
 	if err := transport.Outcome(ctx); err != nil {
 		return nil, err
 	}
@@ -31,7 +31,7 @@ func (r *mutationResolver) Register(ctx context.Context, input muster.RegisterIn
 	return &generated.RegisterPayload{Registration: e, Revision: revision}, nil
 }
 
-func (r *mutationResolver) Deregister(ctx context.Context, input muster.DeregisterInput) (*generated.DeregisterPayload, error) {
+func (r *mutationResolver) Deregister(ctx context.Context, input model.DeregisterInput) (*generated.DeregisterPayload, error) {
 	e, revision, err := r.registry.Deregister(ctx, input)
 	if err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func (r *mutationResolver) VerifyFeed(ctx context.Context, input generated.Verif
 	if err != nil {
 		return nil, err
 	}
-	out := &generated.VerifyFeedPayload{Findings: make([]*muster.FeedFinding, len(found))}
+	out := &generated.VerifyFeedPayload{Findings: make([]*model.FeedFinding, len(found))}
 	for i := range found {
 		out.Findings[i] = &found[i]
 	}
@@ -52,29 +52,29 @@ func (r *mutationResolver) VerifyFeed(ctx context.Context, input generated.Verif
 }
 
 // TTL returns an empty string if the entry has no TTL.
-func (r *registrationResolver) TTL(_ context.Context, e *muster.Entry) (string, error) {
+func (r *registrationResolver) TTL(_ context.Context, e *model.Entry) (string, error) {
 	return ttlText(e), nil
 }
 
-func ttlText(e *muster.Entry) string {
+func ttlText(e *model.Entry) string {
 	if e.TTL == nil {
 		return ""
 	}
-	return muster.FormatRegistrationTTL(*e.TTL)
+	return model.FormatRegistrationTTL(*e.TTL)
 }
 
-func (r *registrationResolver) Stale(_ context.Context, e *muster.Entry) (bool, error) {
-	return e.Status == muster.EntryStale, nil
+func (r *registrationResolver) Stale(_ context.Context, e *model.Entry) (bool, error) {
+	return e.Status == model.EntryStale, nil
 }
 
-func (r *serviceResolver) NotRegisteredBecause(ctx context.Context, s *muster.Service) (string, error) {
+func (r *serviceResolver) NotRegisteredBecause(ctx context.Context, s *model.Service) (string, error) {
 	return r.at(ctx).NotRegistered(s), nil
 }
 
-func (r *serviceResolver) Withheld(ctx context.Context, s *muster.Service) (bool, error) {
+func (r *serviceResolver) Withheld(ctx context.Context, s *model.Service) (bool, error) {
 	return r.at(ctx).IsWithheld(s), nil
 }
 
-func (r *serviceResolver) RegistrationProblems(ctx context.Context, s *muster.Service) ([]string, error) {
+func (r *serviceResolver) RegistrationProblems(ctx context.Context, s *model.Service) ([]string, error) {
 	return r.at(ctx).EntryProblems(s), nil
 }

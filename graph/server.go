@@ -3,11 +3,11 @@ package graph
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
 )
 
-func (r *queryResolver) Servers(context.Context) ([]*muster.Server, error) {
+func (r *queryResolver) Servers(context.Context) ([]*model.Server, error) {
 	return r.registry.ListServers(), nil
 }
 

@@ -3,40 +3,40 @@ package graph
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
-func (r *queryResolver) Service(ctx context.Context, id string) (*muster.Service, error) {
-	if err := muster.CheckID("id", id); err != nil {
+func (r *queryResolver) Service(ctx context.Context, id string) (*model.Service, error) {
+	if err := model.CheckID("id", id); err != nil {
 		return nil, err
 	}
 	return r.registry.Seen(ctx).FindService(id)
 }
 
-func (r *queryResolver) Services(ctx context.Context, filter *muster.ServiceFilter, first *int, after *string) (*muster.ServiceConnection, error) {
-	return r.registry.Seen(ctx).Services(filter, muster.PageInput{First: first, After: after})
+func (r *queryResolver) Services(ctx context.Context, filter *model.ServiceFilter, first *int, after *string) (*model.ServiceConnection, error) {
+	return r.registry.Seen(ctx).Services(filter, model.PageInput{First: first, After: after})
 }
 
 func (r *subscriptionResolver) ServiceChanges(
-	ctx context.Context, _ *muster.Cursor, _ *bool, filter *muster.ServiceFilter,
-) (<-chan *muster.Event, error) {
+	ctx context.Context, _ *model.Cursor, _ *bool, filter *model.ServiceFilter,
+) (<-chan *model.Event, error) {
 	return r.registry.WatchServices(ctx, filter, watch.Request{})
 }
 
 // asked refuses an explicit interval of 0s. An absent interval already has the default of the schema here.
-func asked(checks []muster.Check) error {
+func asked(checks []model.Check) error {
 	for _, c := range checks {
 		if c.Interval == 0 {
-			return muster.InvalidField("checks.interval", "0s is not between %s and %s; leave it out for %s",
-				muster.MinCheckInterval, muster.MaxCheckInterval, muster.DefaultCheckInterval)
+			return model.InvalidField("checks.interval", "0s is not between %s and %s; leave it out for %s",
+				model.MinCheckInterval, model.MaxCheckInterval, model.DefaultCheckInterval)
 		}
 	}
 	return nil
 }
 
-func (r *mutationResolver) DeployService(ctx context.Context, input muster.DeployServiceInput) (*generated.DeployServicePayload, error) {
+func (r *mutationResolver) DeployService(ctx context.Context, input model.DeployServiceInput) (*generated.DeployServicePayload, error) {
 	if err := asked(input.Checks); err != nil {
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func (r *mutationResolver) DeployService(ctx context.Context, input muster.Deplo
 	return &generated.DeployServicePayload{Service: s, Revision: revision}, nil
 }
 
-func (r *mutationResolver) RegisterService(ctx context.Context, input muster.RegisterServiceInput) (*generated.RegisterServicePayload, error) {
+func (r *mutationResolver) RegisterService(ctx context.Context, input model.RegisterServiceInput) (*generated.RegisterServicePayload, error) {
 	if err := asked(input.Checks); err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (r *mutationResolver) RegisterService(ctx context.Context, input muster.Reg
 }
 
 func (r *mutationResolver) StartService(ctx context.Context, input generated.StartServiceInput) (*generated.StartServicePayload, error) {
-	s, revision, err := r.registry.StartService(ctx, muster.ServiceID(input.ID))
+	s, revision, err := r.registry.StartService(ctx, model.ServiceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (r *mutationResolver) StartService(ctx context.Context, input generated.Sta
 }
 
 func (r *mutationResolver) StopService(ctx context.Context, input generated.StopServiceInput) (*generated.StopServicePayload, error) {
-	s, revision, err := r.registry.StopService(ctx, muster.ServiceID(input.ID))
+	s, revision, err := r.registry.StopService(ctx, model.ServiceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (r *mutationResolver) StopService(ctx context.Context, input generated.Stop
 }
 
 func (r *mutationResolver) RestartService(ctx context.Context, input generated.RestartServiceInput) (*generated.RestartServicePayload, error) {
-	s, revision, err := r.registry.RestartService(ctx, muster.ServiceID(input.ID))
+	s, revision, err := r.registry.RestartService(ctx, model.ServiceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -83,14 +83,14 @@ func (r *mutationResolver) RestartService(ctx context.Context, input generated.R
 }
 
 func (r *mutationResolver) RemoveService(ctx context.Context, input generated.RemoveServiceInput) (*generated.RemoveServicePayload, error) {
-	s, revision, err := r.registry.RemoveService(ctx, muster.ServiceID(input.ID))
+	s, revision, err := r.registry.RemoveService(ctx, model.ServiceID(input.ID))
 	if err != nil {
 		return nil, err
 	}
 	return &generated.RemoveServicePayload{Service: s, Revision: revision}, nil
 }
 
-func (r *mutationResolver) ReportCheck(ctx context.Context, input muster.ReportCheckInput) (*generated.ReportCheckPayload, error) {
+func (r *mutationResolver) ReportCheck(ctx context.Context, input model.ReportCheckInput) (*generated.ReportCheckPayload, error) {
 	s, err := r.registry.ReportCheck(ctx, input)
 	if err != nil {
 		return nil, err
@@ -99,12 +99,12 @@ func (r *mutationResolver) ReportCheck(ctx context.Context, input muster.ReportC
 }
 
 // Instance returns null some time after the instance was terminated.
-func (r *serviceResolver) Instance(ctx context.Context, s *muster.Service) (*muster.Instance, error) {
+func (r *serviceResolver) Instance(ctx context.Context, s *model.Service) (*model.Instance, error) {
 	return r.at(ctx).Seen(ctx).Instance(s.InstanceID), nil
 }
 
 // Node returns null while the instance is PENDING, and after its node was pruned or removed.
-func (r *serviceResolver) Node(ctx context.Context, s *muster.Service) (*muster.Node, error) {
+func (r *serviceResolver) Node(ctx context.Context, s *model.Service) (*model.Node, error) {
 	i := r.at(ctx).Seen(ctx).Instance(s.InstanceID)
 	if i == nil || i.NodeUID == "" {
 		return nil, nil
@@ -112,23 +112,23 @@ func (r *serviceResolver) Node(ctx context.Context, s *muster.Service) (*muster.
 	return r.at(ctx).Seen(ctx).Node(string(i.NodeUID)), nil
 }
 
-func (r *serviceResolver) CheckResults(ctx context.Context, s *muster.Service) ([]*muster.CheckResult, error) {
+func (r *serviceResolver) CheckResults(ctx context.Context, s *model.Service) ([]*model.CheckResult, error) {
 	found := r.at(ctx).CheckResults(s)
-	out := make([]*muster.CheckResult, len(found))
+	out := make([]*model.CheckResult, len(found))
 	for i := range found {
 		out[i] = &found[i]
 	}
 	return out, nil
 }
 
-func (r *serviceResolver) Health(ctx context.Context, s *muster.Service) (muster.ServiceHealth, error) {
+func (r *serviceResolver) Health(ctx context.Context, s *model.Service) (model.ServiceHealth, error) {
 	return r.at(ctx).ServiceHealth(s), nil
 }
 
-func (r *serviceResolver) UnhealthyBecause(ctx context.Context, s *muster.Service) (*muster.Evidence, error) {
+func (r *serviceResolver) UnhealthyBecause(ctx context.Context, s *model.Service) (*model.Evidence, error) {
 	return r.at(ctx).ServiceEvidence(s), nil
 }
 
-func (r *serviceResolver) Changes(ctx context.Context, s *muster.Service, first *int) ([]*muster.Change, error) {
+func (r *serviceResolver) Changes(ctx context.Context, s *model.Service, first *int) ([]*model.Change, error) {
 	return r.lastChanges(ctx, string(s.ID), first)
 }

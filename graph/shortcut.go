@@ -6,9 +6,9 @@ import (
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/vektah/gqlparser/v2/ast"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -50,10 +50,10 @@ func compile[T any](
 	if encode == nil {
 		return nil
 	}
-	requires := muster.Access(s.field.Definition.Directives.ForName("auth").Arguments.ForName("requires").Value.Raw)
+	requires := model.Access(s.field.Definition.Directives.ForName("auth").Arguments.ForName("requires").Value.Raw)
 	opening := `{"` + s.field.Alias + `":`
 	return &transport.Shortcut{Answer: func(ctx context.Context, variables, b []byte) ([]byte, error) {
-		if !muster.PrincipalOf(ctx).Allows(requires) {
+		if !model.PrincipalOf(ctx).Allows(requires) {
 			return nil, nil
 		}
 		value, err := resolve(ctx, variables)
@@ -76,7 +76,7 @@ func (s shortcuts) heartbeat() *transport.Shortcut {
 		return nil
 	}
 	r := s.registry
-	return compile(s, beatFields(), func(ctx context.Context, variables []byte) (*muster.Beat, error) {
+	return compile(s, beatFields(), func(ctx context.Context, variables []byte) (*model.Beat, error) {
 		in, ok := readHeartbeat(variables)
 		if !ok {
 			return nil, nil
@@ -96,9 +96,9 @@ func (s shortcuts) register() *transport.Shortcut {
 		if !ok {
 			return nil, nil
 		}
-		p := muster.PrincipalOf(ctx)
+		p := model.PrincipalOf(ctx)
 		p.Action, p.Target = "register", "" // for the audit
-		e, revision, err := r.Register(muster.WithPrincipal(ctx, p), in)
+		e, revision, err := r.Register(model.WithPrincipal(ctx, p), in)
 		if err != nil {
 			return nil, err
 		}
@@ -116,7 +116,7 @@ func (s shortcuts) registrations() *transport.Shortcut {
 	if read == nil {
 		return nil
 	}
-	return compile(s, registrationsFields(), func(_ context.Context, variables []byte) (*muster.Registrations, error) {
+	return compile(s, registrationsFields(), func(_ context.Context, variables []byte) (*model.Registrations, error) {
 		in, ok := read(variables)
 		if !ok {
 			return nil, nil

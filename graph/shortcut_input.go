@@ -6,8 +6,8 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/vektah/gqlparser/v2/ast"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/scalar"
+	"github.com/muster-cloud/muster/model"
 )
 
 // These readers accept a part of what gqlgen accepts, with the same result. They refuse unknown and repeated members,
@@ -45,10 +45,10 @@ func parsed[T any](r *reading, text *string, parse func(any) (T, error)) *T {
 }
 
 type heartbeatJSON struct {
-	UID         *muster.NodeUID `json:"uid"`
-	Incarnation *int64          `json:"incarnation"`
-	SentAt      *string         `json:"sentAt"`
-	Stopping    bool            `json:"stopping"`
+	UID         *model.NodeUID `json:"uid"`
+	Incarnation *int64         `json:"incarnation"`
+	SentAt      *string        `json:"sentAt"`
+	Stopping    bool           `json:"stopping"`
 	Usage       *struct {
 		CPUPercent *float64       `json:"cpuPercent"`
 		MemoryMB   *int           `json:"memoryMb"`
@@ -72,7 +72,7 @@ type machineJSON struct {
 	DiskAt       *string  `json:"diskAt"`
 }
 
-func readHeartbeat(variables []byte) (in muster.HeartbeatInput, ok bool) {
+func readHeartbeat(variables []byte) (in model.HeartbeatInput, ok bool) {
 	sent, r := readInput[heartbeatJSON](variables), &reading{}
 	if sent == nil {
 		return in, false
@@ -80,19 +80,19 @@ func readHeartbeat(variables []byte) (in muster.HeartbeatInput, ok bool) {
 	in.UID, in.Incarnation, in.Stopping = need(r, sent.UID), need(r, sent.Incarnation), sent.Stopping
 	in.SentAt = parsed(r, sent.SentAt, scalar.UnmarshalTime)
 	if u := sent.Usage; u != nil {
-		in.Usage = &muster.UsageInput{CPUPercent: need(r, u.CPUPercent), MemoryMB: need(r, u.MemoryMB)}
-		in.Usage.Machines = make([]muster.MachineUsageInput, len(need(r, u.Machines)))
+		in.Usage = &model.UsageInput{CPUPercent: need(r, u.CPUPercent), MemoryMB: need(r, u.MemoryMB)}
+		in.Usage.Machines = make([]model.MachineUsageInput, len(need(r, u.Machines)))
 		for k, m := range value(u.Machines) {
-			in.Usage.Machines[k] = muster.MachineUsageInput{
+			in.Usage.Machines[k] = model.MachineUsageInput{
 				Machine: need(r, m.Machine), CPUPercent: need(r, m.CPUPercent), MemoryMB: need(r, m.MemoryMB),
 				MemoryPeakMB: m.MemoryPeakMB, DiskMB: m.DiskMB, DiskAt: parsed(r, m.DiskAt, scalar.UnmarshalTime),
 			}
 		}
 	}
 	if sent.Conditions != nil {
-		in.Conditions = new(make([]muster.NodeConditionInput, len(*sent.Conditions)))
+		in.Conditions = new(make([]model.NodeConditionInput, len(*sent.Conditions)))
 		for k, c := range *sent.Conditions {
-			(*in.Conditions)[k] = muster.NodeConditionInput{
+			(*in.Conditions)[k] = model.NodeConditionInput{
 				Code: need(r, c.Code), Message: need(r, c.Message), Fix: c.Fix, Object: c.Object, Notice: c.Notice,
 			}
 		}
@@ -111,18 +111,18 @@ type registerJSON struct {
 	TTL         *string            `json:"ttl"`
 }
 
-func readRegister(variables []byte) (in muster.RegisterInput, ok bool) {
+func readRegister(variables []byte) (in model.RegisterInput, ok bool) {
 	sent, r := readInput[registerJSON](variables), &reading{}
 	if sent == nil {
 		return in, false
 	}
-	in = muster.RegisterInput{
+	in = model.RegisterInput{
 		Cluster: need(r, sent.Cluster), Protocol: need(r, sent.Protocol), Service: need(r, sent.Service),
 		Address: need(r, sent.Address), Port: sent.Port, Priority: sent.Priority,
 		TTL: parsed[time.Duration](r, sent.TTL, scalar.UnmarshalDuration),
 	}
 	if sent.Annotations != nil {
-		in.Annotations = make(muster.Map, len(sent.Annotations))
+		in.Annotations = make(model.Map, len(sent.Annotations))
 	}
 	for name, text := range sent.Annotations {
 		in.Annotations[name] = need(r, text)
@@ -132,7 +132,7 @@ func readRegister(variables []byte) (in muster.RegisterInput, ok bool) {
 
 // lookUp has the arguments of the field registrations.
 type lookUp struct {
-	filter    muster.RegistrationFilter
+	filter    model.RegistrationFilter
 	preferred bool
 }
 

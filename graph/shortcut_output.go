@@ -9,9 +9,9 @@ import (
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/vektah/gqlparser/v2/ast"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/graph/scalar"
+	"github.com/muster-cloud/muster/model"
 )
 
 // encoder appends a value as JSON.
@@ -125,8 +125,8 @@ func inner[T, U any](o object[U], encode func(b []byte, v T, each encoder[U]) []
 	}
 }
 
-func beatFields() object[*muster.Beat] {
-	type beat = *muster.Beat
+func beatFields() object[*model.Beat] {
+	type beat = *model.Beat
 	return object[beat]{"HeartbeatPayload", map[string]fieldOf[beat]{
 		"nextBeatIn":      text(func(v beat) string { return v.NextBeatIn.String() }),
 		"epoch":           text(func(v beat) string { return v.Epoch }),
@@ -140,26 +140,26 @@ func registerFields() object[*generated.RegisterPayload] {
 	type payload = *generated.RegisterPayload
 	return object[payload]{"RegisterPayload", map[string]fieldOf[payload]{
 		"revision": number(func(v payload) int64 { return v.Revision }),
-		"registration": inner(entryFields(), func(b []byte, v payload, each encoder[*muster.Entry]) []byte {
+		"registration": inner(entryFields(), func(b []byte, v payload, each encoder[*model.Entry]) []byte {
 			return each(b, v.Registration)
 		}),
 	}}
 }
 
-func registrationsFields() object[*muster.Registrations] {
-	type found = *muster.Registrations
+func registrationsFields() object[*model.Registrations] {
+	type found = *model.Registrations
 	return object[found]{"Registrations", map[string]fieldOf[found]{
 		"complete": flag(func(v found) bool { return v.Complete }),
 		"asOf":     moment(func(v found) time.Time { return v.AsOf }),
 		"revision": number(func(v found) int64 { return v.Revision }),
-		"entries": inner(entryFields(), func(b []byte, v found, each encoder[*muster.Entry]) []byte {
+		"entries": inner(entryFields(), func(b []byte, v found, each encoder[*model.Entry]) []byte {
 			return appendList(b, v.Entries, each)
 		}),
 	}}
 }
 
-func entryFields() object[*muster.Entry] {
-	type entry = *muster.Entry
+func entryFields() object[*model.Entry] {
+	type entry = *model.Entry
 	return object[entry]{"Registration", map[string]fieldOf[entry]{
 		"key":          text(func(e entry) string { return e.Key }),
 		"cluster":      text(func(e entry) string { return e.Cluster }),
@@ -172,7 +172,7 @@ func entryFields() object[*muster.Entry] {
 		"origin":       text(func(e entry) string { return e.Origin }),
 		"owners":       leaf(func(b []byte, e entry) []byte { return appendList(b, e.Owners, appendText) }),
 		"status":       text(func(e entry) string { return string(e.Status) }),
-		"stale":        flag(func(e entry) bool { return e.Status == muster.EntryStale }),
+		"stale":        flag(func(e entry) bool { return e.Status == model.EntryStale }),
 		"registeredAt": moment(func(e entry) time.Time { return e.RegisteredAt }),
 		"revision":     number(func(e entry) int64 { return e.Revision }),
 		"port": leaf(func(b []byte, e entry) []byte {

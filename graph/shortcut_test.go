@@ -12,10 +12,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client/operations"
 	"github.com/muster-cloud/muster/graph/transport"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
 )
 
 // dice makes requests, most of them valid, and the others wrong in one or two ways.
@@ -90,22 +90,22 @@ func (d dice) request() string {
 // transcript sends the requests of a seed to a new server, and returns its answers and what they have changed.
 func transcript(t *testing.T, seed uint64, w way, shortcuts bool) (said []string, taken int64) {
 	synctest.Test(t, func(t *testing.T) {
-		var caller muster.Principal
+		var caller model.Principal
 		a := newAPIWith(t, shortcuts, transport.Options{Authenticate: authenticateAs(&caller)})
-		caller = muster.Local()
+		caller = model.Local()
 		a.must(t, register, map[string]any{"id": "a"})
 		n, info, d := a.registry.Node("a"), a.registry.ServerInfo(), dice{rand.New(rand.NewPCG(seed, 1))}
-		beat, err := a.registry.Heartbeat(muster.WithPrincipal(t.Context(), caller), muster.HeartbeatInput{UID: n.UID, Incarnation: 1})
+		beat, err := a.registry.Heartbeat(model.WithPrincipal(t.Context(), caller), model.HeartbeatInput{UID: n.UID, Incarnation: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
 		random := strings.NewReplacer(string(n.UID), "UID", info.ClusterUID, "CLUSTER", beat.Epoch, "EPOCH", beat.Peers, "PEERS")
-		callers := []muster.Principal{
-			muster.Local(), muster.Local(), muster.Local(), muster.Local(),
-			{Name: "v", Role: muster.Viewer},
+		callers := []model.Principal{
+			model.Local(), model.Local(), model.Local(), model.Local(),
+			{Name: "v", Role: model.Viewer},
 			{},
-			{Name: "r", Role: muster.Registrar, Scope: muster.KeyScope{Clusters: []string{"prod"}}},
-			{Name: "n", Role: muster.NodeAgent, NodeUID: "n-other"},
+			{Name: "r", Role: model.Registrar, Scope: model.KeyScope{Clusters: []string{"prod"}}},
+			{Name: "n", Role: model.NodeAgent, NodeUID: "n-other"},
 		}
 		send := w(t, a)
 		for range 1500 {
@@ -126,7 +126,7 @@ func transcript(t *testing.T, seed uint64, w way, shortcuts bool) (said []string
 			time.Sleep(time.Millisecond)
 			synctest.Wait() // refusals are written at a tick, which may be this moment
 		}
-		caller = muster.Local()
+		caller = model.Local()
 		for after := ""; ; {
 			var page struct {
 				AuditLog struct {

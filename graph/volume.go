@@ -3,17 +3,17 @@ package graph
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Volumes lists the volumes of all nodes.
-func (r *queryResolver) Volumes(ctx context.Context, nodeID *string, first *int, after *string) (*muster.VolumeConnection, error) {
-	return r.registry.Seen(ctx).Volumes(nodeID, muster.PageInput{First: first, After: after})
+func (r *queryResolver) Volumes(ctx context.Context, nodeID *string, first *int, after *string) (*model.VolumeConnection, error) {
+	return r.registry.Seen(ctx).Volumes(nodeID, model.PageInput{First: first, After: after})
 }
 
 // RemoveVolume deletes a volume.
-func (r *mutationResolver) RemoveVolume(ctx context.Context, input muster.RemoveVolumeInput) (*generated.RemoveVolumePayload, error) {
+func (r *mutationResolver) RemoveVolume(ctx context.Context, input model.RemoveVolumeInput) (*generated.RemoveVolumePayload, error) {
 	o, revision, err := r.registry.RemoveVolume(ctx, input)
 	if err != nil {
 		return nil, err
@@ -22,23 +22,23 @@ func (r *mutationResolver) RemoveVolume(ctx context.Context, input muster.Remove
 }
 
 // Volumes lists the volumes of a node.
-func (r *nodeResolver) Volumes(ctx context.Context, n *muster.Node) ([]*muster.Volume, error) {
+func (r *nodeResolver) Volumes(ctx context.Context, n *model.Node) ([]*model.Volume, error) {
 	return r.at(ctx).VolumesOn(n), nil
 }
 
 // Node returns the node that stores a volume.
-func (r *volumeResolver) Node(ctx context.Context, o *muster.Volume) (*muster.Node, error) {
+func (r *volumeResolver) Node(ctx context.Context, o *model.Volume) (*model.Node, error) {
 	return r.at(ctx).Seen(ctx).Node(string(o.NodeUID)), nil
 }
 
 // Instances returns the instances that use a volume.
-func (r *volumeResolver) Instances(ctx context.Context, o *muster.Volume) ([]*muster.Instance, error) {
+func (r *volumeResolver) Instances(ctx context.Context, o *model.Volume) ([]*model.Instance, error) {
 	return r.at(ctx).VolumeUsers(o), nil
 }
 
 // AcceptVolume accepts the directory that is in the place of a volume.
 func (r *mutationResolver) AcceptVolume(
-	ctx context.Context, input muster.AcceptVolumeInput,
+	ctx context.Context, input model.AcceptVolumeInput,
 ) (*generated.AcceptVolumePayload, error) {
 	o, revision, err := r.registry.AcceptVolume(ctx, input)
 	if err != nil {
@@ -48,26 +48,26 @@ func (r *mutationResolver) AcceptVolume(
 }
 
 // Owner returns the app that owns a volume.
-func (r *volumeResolver) Owner(ctx context.Context, o *muster.Volume) (string, error) {
+func (r *volumeResolver) Owner(ctx context.Context, o *model.Volume) (string, error) {
 	return r.at(ctx).Seen(ctx).VolumeOwner(o), nil
 }
 
 // Apps returns the apps that use a volume.
-func (r *volumeResolver) Apps(ctx context.Context, o *muster.Volume) ([]string, error) {
+func (r *volumeResolver) Apps(ctx context.Context, o *model.Volume) ([]string, error) {
 	return r.at(ctx).Seen(ctx).VolumeApps(o), nil
 }
 
 // Size returns the disk usage of a volume.
-func (r *volumeResolver) Size(ctx context.Context, o *muster.Volume) (*int64, error) {
+func (r *volumeResolver) Size(ctx context.Context, o *model.Volume) (*int64, error) {
 	return r.at(ctx).VolumeSize(o), nil
 }
 
 // LastBackup returns the newest backup of a volume.
-func (r *volumeResolver) LastBackup(ctx context.Context, o *muster.Volume) (*muster.VolumeBackup, error) {
+func (r *volumeResolver) LastBackup(ctx context.Context, o *model.Volume) (*model.VolumeBackup, error) {
 	return r.at(ctx).Seen(ctx).LastVolumeBackup(o), nil
 }
 
 // Warnings returns the warnings about the volumes of an instance.
-func (r *instanceResolver) Warnings(ctx context.Context, i *muster.Instance) ([]*muster.Warning, error) {
+func (r *instanceResolver) Warnings(ctx context.Context, i *model.Instance) ([]*model.Warning, error) {
 	return pointers(r.at(ctx).Seen(ctx).InstanceWarnings(i)), nil
 }

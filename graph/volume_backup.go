@@ -3,8 +3,8 @@ package graph
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
+	"github.com/muster-cloud/muster/model"
 )
 
 // valueOf returns the value of an optional field, or zero.
@@ -15,32 +15,32 @@ func valueOf[T any](field *T) (value T) {
 	return value
 }
 
-func (r *appResolver) BackupPolicy(_ context.Context, a *muster.App) (*muster.BackupPolicy, error) {
+func (r *appResolver) BackupPolicy(_ context.Context, a *model.App) (*model.BackupPolicy, error) {
 	return a.Backup.Policy(), nil
 }
 
-func (r *appResolver) VolumeRecords(ctx context.Context, a *muster.App) ([]*muster.VolumeRecord, error) {
+func (r *appResolver) VolumeRecords(ctx context.Context, a *model.App) ([]*model.VolumeRecord, error) {
 	return r.at(ctx).VolumeRecordsOf(a), nil
 }
 
-func (r *queryResolver) VolumeRecord(ctx context.Context, name string) (*muster.VolumeRecord, error) {
+func (r *queryResolver) VolumeRecord(ctx context.Context, name string) (*model.VolumeRecord, error) {
 	return r.registry.Seen(ctx).VolumeRecord(name), nil
 }
 
 func (r *queryResolver) VolumeRecords(
 	ctx context.Context, first *int, after *string,
-) (*muster.VolumeRecordConnection, error) {
-	return r.registry.Seen(ctx).VolumeRecords(muster.PageInput{First: first, After: after})
+) (*model.VolumeRecordConnection, error) {
+	return r.registry.Seen(ctx).VolumeRecords(model.PageInput{First: first, After: after})
 }
 
-func (r *queryResolver) VolumeJob(ctx context.Context, id string) (*muster.VolumeJob, error) {
+func (r *queryResolver) VolumeJob(ctx context.Context, id string) (*model.VolumeJob, error) {
 	return r.registry.Seen(ctx).VolumeJob(id), nil
 }
 
 func (r *queryResolver) VolumeJobs(
 	ctx context.Context, first *int, after *string,
-) (*muster.VolumeJobConnection, error) {
-	return r.registry.Seen(ctx).VolumeJobs(muster.PageInput{First: first, After: after})
+) (*model.VolumeJobConnection, error) {
+	return r.registry.Seen(ctx).VolumeJobs(model.PageInput{First: first, After: after})
 }
 
 func (r *mutationResolver) BackUpVolume(
@@ -74,7 +74,7 @@ func (r *mutationResolver) ScanVolumeBackups(
 }
 
 func (r *mutationResolver) RestoreVolume(
-	ctx context.Context, input muster.RestoreVolumeInput,
+	ctx context.Context, input model.RestoreVolumeInput,
 ) (*generated.RestoreVolumePayload, error) {
 	j, revision, err := r.registry.RestoreVolume(ctx, input)
 	if err != nil {
@@ -124,7 +124,7 @@ func (r *mutationResolver) RevealVolumeBackupKey(
 }
 
 func (r *mutationResolver) RecoverApp(
-	ctx context.Context, input muster.RecoverAppInput,
+	ctx context.Context, input model.RecoverAppInput,
 ) (*generated.RecoverAppPayload, error) {
 	out, err := r.registry.RecoverApp(ctx, input)
 	if err != nil {

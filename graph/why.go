@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -21,66 +21,66 @@ func (r *Resolver) Why() generated.WhyResolver { return &whyResolver{r} }
 // ClusterHealth returns the resolvers of the computed fields of the cluster's health.
 func (r *Resolver) ClusterHealth() generated.ClusterHealthResolver { return &clusterHealthResolver{r} }
 
-func (r *queryResolver) Why(ctx context.Context, id *string, lookUpTag *bool) (*muster.Why, error) {
+func (r *queryResolver) Why(ctx context.Context, id *string, lookUpTag *bool) (*model.Why, error) {
 	if id == nil {
 		return r.registry.WhyCluster(ctx), nil
 	}
 	return r.registry.Why(ctx, *id, value(lookUpTag))
 }
 
-func (r *clusterHealthResolver) Why(ctx context.Context, _ *muster.ClusterHealth) (*muster.Why, error) {
+func (r *clusterHealthResolver) Why(ctx context.Context, _ *model.ClusterHealth) (*model.Why, error) {
 	return r.registry.WhyCluster(ctx), nil
 }
 
-func (r *nodeResolver) Why(ctx context.Context, n *muster.Node) (*muster.Why, error) {
+func (r *nodeResolver) Why(ctx context.Context, n *model.Node) (*model.Why, error) {
 	return r.at(ctx).WhyNode(ctx, n), nil
 }
 
-func (r *instanceResolver) Why(ctx context.Context, i *muster.Instance) (*muster.Why, error) {
+func (r *instanceResolver) Why(ctx context.Context, i *model.Instance) (*model.Why, error) {
 	return r.at(ctx).WhyInstance(ctx, i), nil
 }
 
-func (r *serviceResolver) Why(ctx context.Context, s *muster.Service) (*muster.Why, error) {
+func (r *serviceResolver) Why(ctx context.Context, s *model.Service) (*model.Why, error) {
 	return r.at(ctx).WhyService(ctx, s), nil
 }
 
-func (r *appResolver) Why(ctx context.Context, a *muster.App) (*muster.Why, error) {
+func (r *appResolver) Why(ctx context.Context, a *model.App) (*model.Why, error) {
 	return r.at(ctx).WhyApp(ctx, a), nil
 }
 
-func (r *whyResolver) Cause(ctx context.Context, w *muster.Why) (*muster.Change, error) {
+func (r *whyResolver) Cause(ctx context.Context, w *model.Why) (*model.Change, error) {
 	changes, err := r.changesIn(ctx, w, w.CauseID, new(registry.CauseDepth))
 	return registry.Cause(changes), err
 }
 
-func (r *whyResolver) Changes(ctx context.Context, w *muster.Why, first *int) ([]*muster.Change, error) {
+func (r *whyResolver) Changes(ctx context.Context, w *model.Why, first *int) ([]*model.Change, error) {
 	return r.changesIn(ctx, w, w.LogID, first)
 }
 
 // changesIn returns the latest changes of an object at the time of an explanation.
-func (r *whyResolver) changesIn(ctx context.Context, w *muster.Why, id string, first *int) ([]*muster.Change, error) {
+func (r *whyResolver) changesIn(ctx context.Context, w *model.Why, id string, first *int) ([]*model.Change, error) {
 	if w.Until == 0 {
 		return r.lastChanges(ctx, id, first)
 	}
-	limit, err := muster.PageInput{First: first}.Limit()
+	limit, err := model.PageInput{First: first}.Limit()
 	if err != nil {
 		return nil, err
 	}
 	return r.registry.ChangesOf(ctx, id, w.Until, limit)
 }
 
-func (r *whyResolver) Problems(_ context.Context, w *muster.Why, first *int) ([]*muster.Why, error) {
-	limit, err := muster.PageInput{First: first}.Limit()
+func (r *whyResolver) Problems(_ context.Context, w *model.Why, first *int) ([]*model.Why, error) {
+	limit, err := model.PageInput{First: first}.Limit()
 	return w.Problems[:min(len(w.Problems), limit)], err
 }
 
 func (r *subscriptionResolver) Overview(
-	ctx context.Context, after *muster.Cursor, at *time.Time,
-) (<-chan *muster.Overview, error) {
-	return transport.Produce(ctx, func(ctx context.Context, yield func(*muster.Overview) error) (err error) {
+	ctx context.Context, after *model.Cursor, at *time.Time,
+) (<-chan *model.Overview, error) {
+	return transport.Produce(ctx, func(ctx context.Context, yield func(*model.Overview) error) (err error) {
 		source := r.registry
 		if at != nil {
-			if source, err = source.StateAt(ctx, muster.Moment{Time: at}); err != nil {
+			if source, err = source.StateAt(ctx, model.Moment{Time: at}); err != nil {
 				return err
 			}
 		}
@@ -100,14 +100,14 @@ func spanOf(given *time.Duration) time.Duration {
 
 func (r *queryResolver) UsageHistory(
 	ctx context.Context, id string, span *time.Duration,
-) (*muster.UsageHistory, error) {
+) (*model.UsageHistory, error) {
 	return r.registry.UsageHistory(ctx, id, spanOf(span))
 }
 
 func (r *subscriptionResolver) UsageHistory(
 	ctx context.Context, id string, span *time.Duration,
-) (<-chan *muster.UsageHistory, error) {
-	return transport.Produce(ctx, func(ctx context.Context, yield func(*muster.UsageHistory) error) error {
+) (<-chan *model.UsageHistory, error) {
+	return transport.Produce(ctx, func(ctx context.Context, yield func(*model.UsageHistory) error) error {
 		return r.registry.FollowUsage(ctx, id, spanOf(span), yield)
 	}), nil
 }

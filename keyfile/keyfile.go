@@ -9,9 +9,9 @@ import (
 
 	"github.com/google/renameio/v2"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/replace"
 	"github.com/muster-cloud/muster/internal/textfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 // maxSize is the maximum size of a file, in bytes.
@@ -30,12 +30,12 @@ func Read(path string) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("read a key file: %w", err)
 	case !info.Mode().IsRegular():
-		return nil, muster.Errorf(muster.Invalid, "%s is not a regular file; name a file with a key", path)
+		return nil, model.Errorf(model.Invalid, "%s is not a regular file; name a file with a key", path)
 	case info.Mode().Perm()&0o077 != 0:
-		return nil, muster.Errorf(muster.Forbidden, "%s can be read by other users (mode %04o): run chmod 600 %s, and replace the key if other users may have read it",
+		return nil, model.Errorf(model.Forbidden, "%s can be read by other users (mode %04o): run chmod 600 %s, and replace the key if other users may have read it",
 			path, info.Mode().Perm(), path)
 	case info.Size() > maxSize:
-		return nil, muster.Errorf(muster.Invalid, "%s has %d bytes, which is too large for a key", path, info.Size())
+		return nil, model.Errorf(model.Invalid, "%s has %d bytes, which is too large for a key", path, info.Size())
 	}
 	text, err := io.ReadAll(io.LimitReader(file, maxSize))
 	if err != nil {
@@ -53,7 +53,7 @@ func ReadText(path string) ([]byte, error) {
 	}
 	text, err := textfile.Decode(raw)
 	if err != nil {
-		return nil, muster.Errorf(muster.Invalid, "%s: %w", path, err)
+		return nil, model.Errorf(model.Invalid, "%s: %w", path, err)
 	}
 	return text, nil
 }

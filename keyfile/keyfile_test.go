@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestWrite_IsForTheOwnerAlone(t *testing.T) {
@@ -41,10 +41,10 @@ func TestRead_Refuses(t *testing.T) {
 	dir := t.TempDir()
 	for name, c := range map[string]struct {
 		mode fs.FileMode
-		want muster.Code
+		want model.Code
 	}{
-		"owner": {0o600, ""}, "owner, read only": {0o400, ""}, "group": {0o640, muster.Forbidden},
-		"everybody": {0o644, muster.Forbidden}, "others write": {0o602, muster.Forbidden},
+		"owner": {0o600, ""}, "owner, read only": {0o400, ""}, "group": {0o640, model.Forbidden},
+		"everybody": {0o644, model.Forbidden}, "others write": {0o602, model.Forbidden},
 	} {
 		path := filepath.Join(dir, name)
 		if err := os.WriteFile(path, []byte("hush"), 0o600); err != nil {
@@ -54,14 +54,14 @@ func TestRead_Refuses(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := keyfile.Read(path)
-		if muster.CodeOf(err) != c.want {
+		if model.CodeOf(err) != c.want {
 			t.Errorf("%s: %v", name, err)
 		}
 		if err != nil && (!strings.Contains(err.Error(), "chmod 600 "+path) || strings.Contains(err.Error(), "hush")) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, err := keyfile.Read(dir); muster.CodeOf(err) != muster.Invalid {
+	if _, err := keyfile.Read(dir); model.CodeOf(err) != model.Invalid {
 		t.Errorf("a directory: %v", err)
 	}
 	if _, err := keyfile.Read(filepath.Join(dir, "none")); !errors.Is(err, fs.ErrNotExist) {

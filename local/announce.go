@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/renameio/v2"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // extension is the file name extension of announcements.
@@ -23,7 +23,7 @@ const extension = ".server"
 func Announce(lookup Lookup, s Server) (withdraw func(), err error) {
 	dir := Home(lookup)
 	if dir == "" {
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"there is no directory for the server's announcement: set XDG_RUNTIME_DIR or HOME")
 	}
 	if err := s.identify(); err != nil {

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -149,10 +149,10 @@ func trusted(dir string) ([]uint32, error) {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	switch {
 	case !ok || !info.IsDir():
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"%s is not a directory; remove it, because servers on this machine announce themselves there", dir)
 	case info.Mode().Perm()&0o022 != 0:
-		return nil, muster.Errorf(muster.Forbidden,
+		return nil, model.Errorf(model.Forbidden,
 			"%s can be changed by other users (mode %04o), who could receive access keys that way: run chmod 755 %s",
 			dir, info.Mode().Perm(), dir)
 	case stat.Uid != self() && stat.Uid != 0 && (self() != 0 || dir != systemHome):

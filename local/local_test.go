@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/local"
+	"github.com/muster-cloud/muster/model"
 )
 
 // environment is independent of this machine's environment.
@@ -194,7 +194,7 @@ func TestAnnounce_RefusesADirectoryThatOthersMayChange(t *testing.T) {
 	if err := os.Chmod(home, 0o777); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := local.Announce(lookup, local.Server{Addr: at(t, "127.0.0.1:1")}); muster.CodeOf(err) != muster.Forbidden {
+	if _, err := local.Announce(lookup, local.Server{Addr: at(t, "127.0.0.1:1")}); model.CodeOf(err) != model.Forbidden {
 		t.Errorf("it said %v", err)
 	}
 }

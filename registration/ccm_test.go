@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -151,7 +151,7 @@ func TestCCM_BothWays(t *testing.T) {
 		return strings.Count(seen(), "Updated entry") >= len(payloads) && strings.Count(seen(), "Removed entry") >= len(payloads)
 	})
 
-	theirs := &muster.Registration{Cluster: "production", Protocol: "http", Service: "web", Address: "10.9.0.1", Port: ptr(8080), Priority: 7, TTL: ptr(36 * time.Hour)}
+	theirs := &model.Registration{Cluster: "production", Protocol: "http", Service: "web", Address: "10.9.0.1", Port: ptr(8080), Priority: 7, TTL: ptr(36 * time.Hour)}
 	where := []string{"--cluster", "production", "--protocol", "http", "--service", "web", "--address", "10.9.0.1", "--port", "8080"}
 	other.run(t, append([]string{"create", "--priority", "7", "--ttl", "1d12h"}, where...)...)
 	r.until(t, "we see ccm's", has(theirs))

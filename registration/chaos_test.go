@@ -10,8 +10,8 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -59,7 +59,7 @@ func (u *unreliable) do(write func(context.Context) (uint64, error)) (uint64, er
 	}
 }
 
-func (u *unreliable) Publish(_ context.Context, r *muster.Registration, after uint64) (uint64, error) {
+func (u *unreliable) Publish(_ context.Context, r *model.Registration, after uint64) (uint64, error) {
 	return u.do(func(ctx context.Context) (uint64, error) { return u.Publisher.Publish(ctx, r, after) })
 }
 
@@ -95,7 +95,7 @@ func chaos(t *testing.T, r *rand.Rand) {
 	all := desired{}
 	for range 150 {
 		name := fmt.Sprintf("s%d", r.IntN(6))
-		e1 := entry(name, "10.0.0.1", 80, []time.Duration{0, 5 * time.Second, time.Minute, muster.RegistrationTTLForever}[r.IntN(4)])
+		e1 := entry(name, "10.0.0.1", 80, []time.Duration{0, 5 * time.Second, time.Minute, model.RegistrationTTLForever}[r.IntN(4)])
 		subject := registration.Subject(e1)
 		switch r.IntN(12) {
 		case 0, 1, 2, 3:

@@ -17,7 +17,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/synadia-io/orbit.go/natscontext"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // ConnectOptions contains the address and credentials of a NATS server. Exactly one of Embedded, Host, Context and URL
@@ -42,7 +42,7 @@ func (o *ConnectOptions) Validate() error {
 	for at := range strings.SplitSeq(o.URL, ",") {
 		scheme, _, given := strings.Cut(strings.TrimSpace(at), "://")
 		if given && !slices.Contains([]string{"nats", "tls", "ws", "wss"}, scheme) {
-			return muster.InvalidField("nats-url",
+			return model.InvalidField("nats-url",
 				"%.80q is no scheme of NATS; write nats://HOST:4222, tls, ws or wss", scheme)
 		}
 	}
@@ -51,7 +51,7 @@ func (o *ConnectOptions) Validate() error {
 	}
 	file, err := os.Open(o.Credentials)
 	if err != nil {
-		return muster.InvalidField("nats-creds",
+		return model.InvalidField("nats-creds",
 			"%v: give a file with a user's JWT and seed that this program may read", err)
 	}
 	return file.Close()
@@ -136,7 +136,7 @@ func Connect(opts ConnectOptions) (*Conn, error) {
 		// The library treats everything except an absolute path as a name.
 		path, err := filepath.Abs(opts.Context)
 		if err != nil {
-			return nil, muster.InvalidField("nats-context", "%.200q: %v", opts.Context, err)
+			return nil, model.InvalidField("nats-context", "%.200q: %v", opts.Context, err)
 		}
 		opts.Context = path
 	}
@@ -259,7 +259,7 @@ func (c *Conn) dial() error {
 	js, err := openJetStream(conn, cmp.Or(c.opts.Domain, settings.JSDomain), settings.JSAPIPrefix)
 	if err != nil {
 		conn.Close()
-		return muster.InvalidField("nats-domain", "%v", err)
+		return model.InvalidField("nats-domain", "%v", err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -287,13 +287,13 @@ func (c *Conn) open() (conn *nats.Conn, settings natscontext.Settings, err error
 			if conn != nil {
 				conn.Close()
 			}
-			return nil, settings, muster.InvalidField("nats-context", "%.200q cannot be used: %v", to.Context, err)
+			return nil, settings, model.InvalidField("nats-context", "%.200q cannot be used: %v", to.Context, err)
 		}
 	default:
 		conn, err = nats.Connect(to.URL, c.given()...)
 	}
 	if err != nil {
-		return nil, settings, muster.InvalidField("nats-url", "no connection can be made: %v", err)
+		return nil, settings, model.InvalidField("nats-url", "no connection can be made: %v", err)
 	}
 	return conn, settings, nil
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -27,7 +27,7 @@ func TestConnectOptions_Refuse(t *testing.T) {
 		"a file that is not": {registration.ConnectOptions{Credentials: creds + "x"}, "nats-creds: open " + creds + "x: no such file"},
 	} {
 		err := c.o.Validate()
-		if (err == nil) != (c.says == "") || err != nil && (muster.CodeOf(err) != muster.Invalid || !strings.HasPrefix(err.Error(), c.says)) {
+		if (err == nil) != (c.says == "") || err != nil && (model.CodeOf(err) != model.Invalid || !strings.HasPrefix(err.Error(), c.says)) {
 			t.Errorf("%s: %v, want %q", name, err, c.says)
 		}
 	}

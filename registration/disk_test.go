@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -44,7 +44,7 @@ func TestFeed_HealsAfterAFullDisk(t *testing.T) {
 		all := wanted(first)
 		for i := range 100 {
 			e := entry(fmt.Sprintf("s%d", i), "10.0.0.1", 80, time.Hour)
-			e.Annotations = muster.Map{"text": strings.Repeat("x", 2000)}
+			e.Annotations = model.Map{"text": strings.Repeat("x", 2000)}
 			all[registration.Subject(e)] = e
 		}
 		f.Replace(all)

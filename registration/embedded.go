@@ -8,8 +8,8 @@ import (
 	"log/slog"
 	"net"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/natsd"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Host is a NATS server or cluster that the program runs by itself, and that outlives a Feed.
@@ -43,15 +43,15 @@ func (o *EmbeddedOptions) Validate() error {
 		return nil
 	}
 	if _, _, err := natsd.SplitListen(o.Listen); err != nil {
-		return muster.InvalidField("nats-listen", "%.80q is not host:port; give one such as 127.0.0.1:4222", o.Listen)
+		return model.InvalidField("nats-listen", "%.80q is not host:port; give one such as 127.0.0.1:4222", o.Listen)
 	}
 	if o.Token == "" && len(o.Users) == 0 {
-		return muster.InvalidField("nats-listen",
+		return model.InvalidField("nats-listen",
 			"everybody who reaches %s could write into the feed; give a token or users", o.Listen)
 	}
 	for name, password := range o.Users {
 		if name == "" || password == "" {
-			return muster.InvalidField("nats-users", "user %.80q has no name or no password; give both", name)
+			return model.InvalidField("nats-users", "user %.80q has no name or no password; give both", name)
 		}
 	}
 	return nil

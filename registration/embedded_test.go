@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -37,7 +37,7 @@ func TestEmbedded_RefusesToBeOpenToEverybody(t *testing.T) {
 		{"token", registration.EmbeddedOptions{Listen: "127.0.0.1:0", Token: "x"}, true},
 		{"users", registration.EmbeddedOptions{Listen: "127.0.0.1:0", Users: map[string]string{"a": "b"}}, true},
 	} {
-		if err := c.opts.Validate(); (err == nil) != c.ok || err != nil && muster.CodeOf(err) != muster.Invalid {
+		if err := c.opts.Validate(); (err == nil) != c.ok || err != nil && model.CodeOf(err) != model.Invalid {
 			t.Errorf("%s: got %v", c.name, err)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // MaxEntryBytes is the maximum size of an entry's message. Larger messages of other publishers are skipped, because
@@ -26,7 +26,7 @@ type wire struct {
 }
 
 // Encode returns the message of a valid entry.
-func Encode(r *muster.Registration) ([]byte, error) {
+func Encode(r *model.Registration) ([]byte, error) {
 	return json.Marshal(wire{
 		Cluster: r.Cluster, Service: r.Service, Protocol: r.Protocol,
 		Address: r.Address, Port: r.Port, Priority: &r.Priority,
@@ -37,7 +37,7 @@ func Encode(r *muster.Registration) ([]byte, error) {
 // Decode parses a message of any publisher. It accepts unknown keys, a missing port or priority, and a TTL in
 // nanoseconds, and normalises the address. It returns an error that names the field when the entry is invalid or does
 // not match its subject.
-func Decode(subject string, data []byte) (*muster.Registration, error) {
+func Decode(subject string, data []byte) (*model.Registration, error) {
 	key, err := ParseSubject(subject)
 	if err != nil {
 		return nil, err
@@ -52,9 +52,9 @@ func Decode(subject string, data []byte) (*muster.Registration, error) {
 	if err := w.check(key); err != nil {
 		return nil, err
 	}
-	r := &muster.Registration{
+	r := &model.Registration{
 		Cluster: w.Cluster, Protocol: w.Protocol, Service: w.Service, Address: key.Address.String(),
-		Port: w.Port, Priority: muster.DefaultPriority, Annotations: w.Annotations, TTL: w.TTL.Duration,
+		Port: w.Port, Priority: model.DefaultPriority, Annotations: w.Annotations, TTL: w.TTL.Duration,
 	}
 	if w.Priority != nil {
 		r.Priority = *w.Priority
@@ -76,8 +76,8 @@ func (w *wire) check(key Key) error {
 		return fmt.Errorf("address: %.80q is not that of its subject, %s", w.Address, key.Address)
 	case w.Port != nil && (*w.Port < 1 || *w.Port > 65535):
 		return fmt.Errorf("port: %d is not between 1 and 65535", *w.Port)
-	case w.Priority != nil && (*w.Priority < 1 || *w.Priority > muster.MaxPriority):
-		return fmt.Errorf("priority: %d is not between 1 and %d", *w.Priority, muster.MaxPriority)
+	case w.Priority != nil && (*w.Priority < 1 || *w.Priority > model.MaxPriority):
+		return fmt.Errorf("priority: %d is not between 1 and %d", *w.Priority, model.MaxPriority)
 	}
 	for k, v := range w.Annotations {
 		if k == "" || strings.ContainsRune(k, 0) || strings.ContainsRune(v, 0) {

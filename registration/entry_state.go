@@ -7,22 +7,22 @@ import (
 	"errors"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // slot is the state of one subject in a Keeper.
 type slot struct {
 	subject string
-	want    *muster.Registration // desired entry; nil: none
-	version int                  // incremented with each change of want
-	there   bool                 // the feed has the desired state, as far as known
-	seq     uint64               // sequence of the last message on the subject, as far as known
-	ours    bool                 // that message has our origin
-	tried   bool                 // a message of ours may still be in flight
-	busy    bool                 // a worker is processing it
-	fails   int                  // consecutive failures
-	err     error                // why the entry is refused
-	wrote   time.Time            // when the desired state was last confirmed
+	want    *model.Registration // desired entry; nil: none
+	version int                 // incremented with each change of want
+	there   bool                // the feed has the desired state, as far as known
+	seq     uint64              // sequence of the last message on the subject, as far as known
+	ours    bool                // that message has our origin
+	tried   bool                // a message of ours may still be in flight
+	busy    bool                // a worker is processing it
+	fails   int                 // consecutive failures
+	err     error               // why the entry is refused
+	wrote   time.Time           // when the desired state was last confirmed
 	due     time.Time
 	index   int // index in the agenda; -1: not in it
 }
@@ -30,7 +30,7 @@ type slot struct {
 // job is the work on a slot, with the state that the worker needs.
 type job struct {
 	subject string
-	want    *muster.Registration
+	want    *model.Registration
 	version int
 	seq     uint64
 	ours    bool
@@ -102,7 +102,7 @@ func (k *Keeper) perform(ctx context.Context, j job) outcome {
 	did := published
 	if j.refresh {
 		did = refreshed
-		if j.want.TTL != nil && *j.want.TTL == muster.RegistrationTTLForever {
+		if j.want.TTL != nil && *j.want.TTL == model.RegistrationTTLForever {
 			if last, err := k.pub.Last(ctx, j.subject); err != nil || last != nil && last.Sequence == j.seq {
 				return outcome{err: err, ours: err == nil}
 			}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -17,15 +17,15 @@ func ptr[T any](v T) *T { return &v }
 // vector is an entry as ccm writes it.
 type vector struct {
 	name    string
-	entry   muster.Registration
+	entry   model.Registration
 	subject string // without the prefix
 	payload string
 }
 
 func vectors() []vector {
-	entry := func(name, address string, port, priority int, ttl time.Duration) muster.Registration {
+	entry := func(name, address string, port, priority int, ttl time.Duration) model.Registration {
 		parts := strings.Split(name, "/")
-		r := muster.Registration{Cluster: parts[0], Service: parts[1], Protocol: parts[2], Address: address, Priority: priority}
+		r := model.Registration{Cluster: parts[0], Service: parts[1], Protocol: parts[2], Address: address, Priority: priority}
 		if port != 0 {
 			r.Port = &port
 		}
@@ -35,7 +35,7 @@ func vectors() []vector {
 		return r
 	}
 	annotated := entry("production/web/http", "10.0.0.5", 8080, 10, 0)
-	annotated.Annotations = muster.Map{"version": "1.2.3", "html": "<a&b>"}
+	annotated.Annotations = model.Map{"version": "1.2.3", "html": "<a&b>"}
 	return []vector{
 		{
 			"IPv4", entry("production/web/http", "10.0.0.5", 8080, 10, 5*time.Minute),
@@ -53,7 +53,7 @@ func vectors() []vector {
 			`{"cluster":"production","service":"db","protocol":"tcp","address":"10.0.0.6","port":5432,"priority":100}`,
 		},
 		{
-			"never", entry("production/db/tcp", "10.0.0.7", 5432, 100, muster.RegistrationTTLForever),
+			"never", entry("production/db/tcp", "10.0.0.7", 5432, 100, model.RegistrationTTLForever),
 			"production.tcp.db.10_0_0_7.74ba37af85873aad",
 			`{"cluster":"production","service":"db","protocol":"tcp","address":"10.0.0.7","port":5432,"priority":100,"ttl":"never"}`,
 		},
@@ -112,7 +112,7 @@ func TestInstance_Vectors(t *testing.T) {
 		{"c1", "web", "http", "2001:db8::9", 80, "36ca44878fb37667"},
 		{"production", "web", "http", "10.0.0.10", 65535, "740de87df9508a54"},
 	} {
-		r := &muster.Registration{Cluster: c.cluster, Service: c.service, Protocol: c.protocol, Address: c.address, Port: &c.port}
+		r := &model.Registration{Cluster: c.cluster, Service: c.service, Protocol: c.protocol, Address: c.address, Port: &c.port}
 		if got := registration.Instance(r); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.cluster+c.service+c.protocol+c.address, got, c.want)
 		}
@@ -121,23 +121,23 @@ func TestInstance_Vectors(t *testing.T) {
 
 func TestDecode_TakesWhatOthersWrite(t *testing.T) {
 	const subject = registration.Prefix + ".c.http.web.2001:db8::5.0"
-	base := muster.Registration{Cluster: "c", Protocol: "http", Service: "web", Address: "2001:db8::5", Priority: 100}
+	base := model.Registration{Cluster: "c", Protocol: "http", Service: "web", Address: "2001:db8::5", Priority: 100}
 	for _, c := range []struct {
 		name, rest string
-		want       func(*muster.Registration)
+		want       func(*model.Registration)
 	}{
-		{"no port, no priority", ``, func(*muster.Registration) {}},
-		{"unknown keys", `,"weight":{"a":[1]}`, func(*muster.Registration) {}},
-		{"another spelling of the address", `,"address":"2001:0DB8:0::5"`, func(*muster.Registration) {}},
-		{"ttl in nanoseconds", `,"ttl":90000000000`, func(r *muster.Registration) { r.TTL = ptr(90 * time.Second) }},
-		{"ttl in nanoseconds, as a float", `,"ttl":9e10`, func(r *muster.Registration) { r.TTL = ptr(90 * time.Second) }},
-		{"ttl null", `,"ttl":null`, func(*muster.Registration) {}},
-		{"ttl zero", `,"ttl":0`, func(*muster.Registration) {}},
-		{"ttl below zero", `,"ttl":-1`, func(*muster.Registration) {}},
-		{"ttl empty", `,"ttl":""`, func(*muster.Registration) {}},
-		{"ttl in days", `,"ttl":"1d"`, func(r *muster.Registration) { r.TTL = ptr(24 * time.Hour) }},
-		{"ttl with a fraction", `,"ttl":"1.5s"`, func(r *muster.Registration) { r.TTL = ptr(1500 * time.Millisecond) }},
-		{"annotations with controls", `,"annotations":{"a":"x\ny"}`, func(r *muster.Registration) { r.Annotations = muster.Map{"a": "x\ny"} }},
+		{"no port, no priority", ``, func(*model.Registration) {}},
+		{"unknown keys", `,"weight":{"a":[1]}`, func(*model.Registration) {}},
+		{"another spelling of the address", `,"address":"2001:0DB8:0::5"`, func(*model.Registration) {}},
+		{"ttl in nanoseconds", `,"ttl":90000000000`, func(r *model.Registration) { r.TTL = ptr(90 * time.Second) }},
+		{"ttl in nanoseconds, as a float", `,"ttl":9e10`, func(r *model.Registration) { r.TTL = ptr(90 * time.Second) }},
+		{"ttl null", `,"ttl":null`, func(*model.Registration) {}},
+		{"ttl zero", `,"ttl":0`, func(*model.Registration) {}},
+		{"ttl below zero", `,"ttl":-1`, func(*model.Registration) {}},
+		{"ttl empty", `,"ttl":""`, func(*model.Registration) {}},
+		{"ttl in days", `,"ttl":"1d"`, func(r *model.Registration) { r.TTL = ptr(24 * time.Hour) }},
+		{"ttl with a fraction", `,"ttl":"1.5s"`, func(r *model.Registration) { r.TTL = ptr(1500 * time.Millisecond) }},
+		{"annotations with controls", `,"annotations":{"a":"x\ny"}`, func(r *model.Registration) { r.Annotations = model.Map{"a": "x\ny"} }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			want := base
@@ -214,7 +214,7 @@ func FuzzSubject_RoundTrip(f *testing.F) {
 		f.Add(v.entry.Cluster, v.entry.Protocol, v.entry.Service, v.entry.Address, port)
 	}
 	f.Fuzz(func(t *testing.T, cluster, protocol, service, address string, port int) {
-		r := &muster.Registration{Cluster: cluster, Protocol: protocol, Service: service, Address: address}
+		r := &model.Registration{Cluster: cluster, Protocol: protocol, Service: service, Address: address}
 		if port != 0 {
 			r.Port = &port
 		}

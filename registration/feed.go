@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // FeedOptions contains the settings of a Feed. Without a URL, context or host in Connect, the feed starts a NATS server
@@ -37,22 +37,22 @@ func (o *FeedOptions) Validate() error {
 	switch o.Kind {
 	case "", JetStream, Plain, Noop:
 	default:
-		return muster.InvalidField("registration-publish",
+		return model.InvalidField("registration-publish",
 			"%.80q is no destination; use jetstream, nats or noop", string(o.Kind))
 	}
 	if o.Origin == "" && (o.Kind == "" || o.Kind == JetStream) {
 		// Without an origin, entries of other publishers would be treated as our own.
-		return muster.InvalidField("origin", "it is empty; give the uid of the cluster")
+		return model.InvalidField("origin", "it is empty; give the uid of the cluster")
 	}
 	if o.Connect.URL != "" && o.Connect.Context != "" {
-		return muster.InvalidField("nats-url", "a context names a server too; leave one of them out")
+		return model.InvalidField("nats-url", "a context names a server too; leave one of them out")
 	}
 	if o.Embedded.Listen != "" && o.isElsewhere() {
-		return muster.InvalidField("nats-listen",
+		return model.InvalidField("nats-listen",
 			"the server is another one, at the URL or context; leave one of them out")
 	}
 	if o.Stream.Replicas > 1 && !o.isElsewhere() {
-		return muster.InvalidField("registration-replicas",
+		return model.InvalidField("registration-replicas",
 			"the built-in NATS server has a replica on each voting server; leave it out, or name a cluster by nats-url")
 	}
 	if err := o.Connect.Validate(); err != nil {

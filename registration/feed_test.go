@@ -21,7 +21,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -60,7 +60,7 @@ func eventually(t testing.TB, what string, is func() bool) {
 	}
 }
 
-func has(entries ...*muster.Registration) func(*recorder) bool {
+func has(entries ...*model.Registration) func(*recorder) bool {
 	return func(r *recorder) bool {
 		for _, e := range entries {
 			if _, ok := r.there[registration.Subject(e)]; !ok {
@@ -126,7 +126,7 @@ func TestFeed_RemovesStraysButSparesSome(t *testing.T) {
 // ccm's rm purges, and its init switches off what lookups need.
 func TestFeed_HealsWhatOthersDo(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		a := entry("a", "10.0.0.1", 80, muster.RegistrationTTLForever)
+		a := entry("a", "10.0.0.1", 80, model.RegistrationTTLForever)
 		f, r, _ := opened(t, registration.FeedOptions{})
 		f.Replace(wanted(a))
 		wait(t, f.Keeper)
@@ -245,7 +245,7 @@ func TestFeedOptions_Validate(t *testing.T) {
 		{Origin: "x", Embedded: registration.EmbeddedOptions{Listen: "0.0.0.0:4222"}},
 		{Origin: "x", Stream: registration.StreamOptions{Replicas: 7}},
 	} {
-		if _, err := registration.OpenFeed(t.Context(), o); muster.CodeOf(err) != muster.Invalid {
+		if _, err := registration.OpenFeed(t.Context(), o); model.CodeOf(err) != model.Invalid {
 			t.Errorf("%+v: got %v", o, err)
 		}
 	}
@@ -264,10 +264,10 @@ func TestConnect_ByContextFile(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if _, err := registration.Connect(registration.ConnectOptions{Context: file + ".missing"}); muster.CodeOf(err) != muster.Invalid {
+	if _, err := registration.Connect(registration.ConnectOptions{Context: file + ".missing"}); model.CodeOf(err) != model.Invalid {
 		t.Errorf("got %v", err)
 	}
-	if _, err := registration.Connect(registration.ConnectOptions{URL: "nats://x", Credentials: file + ".missing"}); muster.CodeOf(err) != muster.Invalid {
+	if _, err := registration.Connect(registration.ConnectOptions{URL: "nats://x", Credentials: file + ".missing"}); model.CodeOf(err) != model.Invalid {
 		t.Errorf("got %v", err)
 	}
 }

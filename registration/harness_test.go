@@ -15,8 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/test/isolate"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -132,8 +132,8 @@ func running(t testing.TB, f func(context.Context) error) (stop func()) {
 
 func contains(err error, text string) bool { return err != nil && strings.Contains(err.Error(), text) }
 
-func entry(service, address string, port int, ttl time.Duration) *muster.Registration {
-	r := &muster.Registration{Cluster: "prod", Protocol: "http", Service: service, Address: address, Priority: 100}
+func entry(service, address string, port int, ttl time.Duration) *model.Registration {
+	r := &model.Registration{Cluster: "prod", Protocol: "http", Service: service, Address: address, Priority: 100}
 	if port != 0 {
 		r.Port = &port
 	}

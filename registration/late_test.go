@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -20,7 +20,7 @@ type late struct {
 	arrive func() error // nil: nothing was sent yet
 }
 
-func (l *late) Publish(ctx context.Context, r *muster.Registration, after uint64) (uint64, error) {
+func (l *late) Publish(ctx context.Context, r *model.Registration, after uint64) (uint64, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.arrive != nil {

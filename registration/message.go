@@ -6,7 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Reason is the reason why an entry is gone.
@@ -28,7 +28,7 @@ type Message struct {
 	TTL      string    // the header, unchanged
 	Data     []byte    // the encoded entry; nil for a marker
 	// Entry is the decoded entry. It is nil for a marker and for an invalid message, which has Err.
-	Entry *muster.Registration
+	Entry *model.Registration
 	// Gone is set for a marker.
 	Gone Reason
 	Err  error

@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
 )
 
 // configEnv has the configuration file of a NATS server of others, which a test runs as a process of its own.

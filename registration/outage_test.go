@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -20,7 +20,7 @@ type flaky struct {
 	longest atomic.Int64
 }
 
-func (f *flaky) Publish(ctx context.Context, r *muster.Registration, after uint64) (uint64, error) {
+func (f *flaky) Publish(ctx context.Context, r *model.Registration, after uint64) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // as a Conn does
 	defer cancel()
 	if err := f.answer(ctx); err != nil {

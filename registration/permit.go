@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // permitted is a Publisher that asks before each message. The expected sequence is older than the answer, so a message
@@ -21,7 +21,7 @@ func withPermit(p Publisher, permit func(context.Context) error) Publisher {
 	return permitted{p, permit}
 }
 
-func (p permitted) Publish(ctx context.Context, r *muster.Registration, after uint64) (uint64, error) {
+func (p permitted) Publish(ctx context.Context, r *model.Registration, after uint64) (uint64, error) {
 	if err := p.permit(ctx); err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}

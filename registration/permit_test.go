@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -21,8 +21,8 @@ func TestFeed_WritesOnlyWithAPermit(t *testing.T) {
 		refusals.Add(1)
 		return errors.New("another server may lead")
 	}})
-	entry := &muster.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.1", Priority: 1}
-	for before, wanted := range []map[string]*muster.Registration{{registration.Subject(entry): entry}, {}} {
+	entry := &model.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.1", Priority: 1}
+	for before, wanted := range []map[string]*model.Registration{{registration.Subject(entry): entry}, {}} {
 		allowed.Store(false)
 		refusals.Store(0)
 		f.Replace(wanted)

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Annotations that are common among users of Prometheus.
@@ -34,7 +34,7 @@ var prometheusLabel = regexp.MustCompile(`^[a-zA-Z_][a-zA-Z0-9_]*$`)
 
 // Target is an entry that may become a target of Prometheus.
 type Target struct {
-	*muster.Registration
+	*model.Registration
 	Health string // value of the label muster_health; "": no label
 }
 
@@ -98,7 +98,7 @@ func writeGroups(groups map[string]*targetGroup) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-func isScraped(r *muster.Registration) bool {
+func isScraped(r *model.Registration) bool {
 	said, is := r.Annotations[annotationScrape]
 	if r.Port == nil {
 		return false

@@ -9,13 +9,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
 func target(service, address string, port int, annotations ...string) registration.Target {
 	r := entry(service, address, port, 0)
-	r.Annotations = muster.Map{}
+	r.Annotations = model.Map{}
 	for _, a := range annotations {
 		k, v, _ := strings.Cut(a, "=")
 		r.Annotations[k] = v

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // The headers of messages.
@@ -66,7 +66,7 @@ const (
 // ErrOvertaken or ErrRefused.
 type Publisher interface {
 	// Publish publishes a valid entry and returns its sequence.
-	Publish(ctx context.Context, r *muster.Registration, after uint64) (uint64, error)
+	Publish(ctx context.Context, r *model.Registration, after uint64) (uint64, error)
 	// Remove replaces an entry by a marker, which informs followers that it is gone, and returns the marker's sequence.
 	Remove(ctx context.Context, subject string, after uint64) (uint64, error)
 	// Last returns the last message on a subject, or nil when there is none.
@@ -85,18 +85,18 @@ func NewJetStream(stream *Stream, origin string) Publisher { return &jetStream{s
 
 func (p *jetStream) Kind() Kind { return JetStream }
 
-func (p *jetStream) Publish(ctx context.Context, r *muster.Registration, after uint64) (uint64, error) {
+func (p *jetStream) Publish(ctx context.Context, r *model.Registration, after uint64) (uint64, error) {
 	return p.publish(ctx, Subject(r), r, after)
 }
 
-func (p *jetStream) publish(ctx context.Context, subject string, r *muster.Registration, after uint64) (uint64, error) {
+func (p *jetStream) publish(ctx context.Context, subject string, r *model.Registration, after uint64) (uint64, error) {
 	data, err := Encode(r)
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	msg := &nats.Msg{Subject: subject, Data: data, Header: nats.Header{}}
 	if r.TTL != nil {
-		msg.Header.Set(headerTTL, muster.FormatRegistrationTTL(*r.TTL))
+		msg.Header.Set(headerTTL, model.FormatRegistrationTTL(*r.TTL))
 	}
 	return p.send(ctx, msg, after)
 }
@@ -175,7 +175,7 @@ func NewPlain(conn *Conn) Publisher { return &plain{conn} }
 
 func (p *plain) Kind() Kind { return Plain }
 
-func (p *plain) Publish(_ context.Context, r *muster.Registration, _ uint64) (uint64, error) {
+func (p *plain) Publish(_ context.Context, r *model.Registration, _ uint64) (uint64, error) {
 	data, err := Encode(r)
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrRefused, err)
@@ -206,7 +206,7 @@ func NewNoop() Publisher { return noop{} }
 
 func (noop) Kind() Kind { return Noop }
 
-func (noop) Publish(context.Context, *muster.Registration, uint64) (uint64, error) { return 0, nil }
+func (noop) Publish(context.Context, *model.Registration, uint64) (uint64, error) { return 0, nil }
 
 func (noop) Remove(context.Context, string, uint64) (uint64, error) { return 0, nil }
 

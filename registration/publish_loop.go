@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // DefaultParallel is the default of KeeperOptions.Parallel.
@@ -105,7 +105,7 @@ func NewKeeper(pub Publisher, opts KeeperOptions) *Keeper {
 
 // Set changes the desired entries of some subjects; nil removes an entry. Entries must be valid and must not be
 // modified afterwards.
-func (k *Keeper) Set(changes map[string]*muster.Registration) {
+func (k *Keeper) Set(changes map[string]*model.Registration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for subject, want := range changes {
@@ -116,7 +116,7 @@ func (k *Keeper) Set(changes map[string]*muster.Registration) {
 
 // Replace sets all desired entries. Other entries of our origin in the feed are strays, which are removed when a Mirror
 // finds them, or Verify with repair. Entries of spared subjects are left to expire instead.
-func (k *Keeper) Replace(all map[string]*muster.Registration, spared ...string) {
+func (k *Keeper) Replace(all map[string]*model.Registration, spared ...string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.spared = make(map[string]bool, len(spared))
@@ -136,7 +136,7 @@ func (k *Keeper) Replace(all map[string]*muster.Registration, spared ...string) 
 
 // Update changes some of the entries that Replace set; nil removes an entry. Subjects that are not mentioned stay as
 // they are. Entries of spared subjects are left to expire.
-func (k *Keeper) Update(changes map[string]*muster.Registration, spared ...string) {
+func (k *Keeper) Update(changes map[string]*model.Registration, spared ...string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for subject, want := range changes {
@@ -153,7 +153,7 @@ func (k *Keeper) Update(changes map[string]*muster.Registration, spared ...strin
 	k.poke()
 }
 
-func (k *Keeper) setLocked(subject string, want *muster.Registration) {
+func (k *Keeper) setLocked(subject string, want *model.Registration) {
 	s, ok := k.slots[subject]
 	if !ok {
 		s = &slot{subject: subject, index: -1}

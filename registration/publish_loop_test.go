@@ -11,13 +11,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
-type desired = map[string]*muster.Registration
+type desired = map[string]*model.Registration
 
-func wanted(entries ...*muster.Registration) desired {
+func wanted(entries ...*model.Registration) desired {
 	d := desired{}
 	for _, r := range entries {
 		d[registration.Subject(r)] = r
@@ -46,7 +46,7 @@ func (g *gate) tries() int {
 	return g.sent
 }
 
-func (g *gate) Publish(ctx context.Context, r *muster.Registration, after uint64) (uint64, error) {
+func (g *gate) Publish(ctx context.Context, r *model.Registration, after uint64) (uint64, error) {
 	g.mu.Lock()
 	fail, hold := g.fail, g.hold
 	g.sent++
@@ -97,7 +97,7 @@ func wait(t testing.TB, k *registration.Keeper) {
 
 func TestKeeper_RefreshesWhileDesired(t *testing.T) {
 	bubble(t, func(t *testing.T, k *registration.Keeper, s *registration.Stream, _ *gate) {
-		short, unset, never := entry("short", "10.0.0.1", 80, 30*time.Second), entry("unset", "10.0.0.1", 80, 0), entry("never", "10.0.0.1", 80, muster.RegistrationTTLForever)
+		short, unset, never := entry("short", "10.0.0.1", 80, 30*time.Second), entry("unset", "10.0.0.1", 80, 0), entry("never", "10.0.0.1", 80, model.RegistrationTTLForever)
 		k.Replace(wanted(short, unset, never))
 		wait(t, k)
 		for range 20 { // ten times to live, looked at twice in each
@@ -308,7 +308,7 @@ func TestKeeper_VerifyFindsAndRepairsEachDamage(t *testing.T) {
 		k.Replace(all)
 		wait(t, k)
 		ours, theirs := registration.NewJetStream(s, "uid-1"), registration.NewJetStream(s, "uid-2")
-		overwrite := func(pub registration.Publisher, r *muster.Registration, remove bool) {
+		overwrite := func(pub registration.Publisher, r *model.Registration, remove bool) {
 			t.Helper()
 			last, err := pub.Last(t.Context(), registration.Subject(r))
 			if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/synadia-io/orbit.go/natscontext"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // permission matches the server's message about a missing permission.
@@ -125,7 +125,7 @@ func advice(err error, who string) string {
 		return "it ended the connection, probably because it requires a client certificate; set one that it accepts, as cert and key of a nats-context"
 	case errors.Is(err, nats.ErrSecureConnRequired):
 		return "it has no TLS; write nats:// in nats-url"
-	case is[*fs.PathError](err), is[*muster.Error](err):
+	case is[*fs.PathError](err), is[*model.Error](err):
 		return "the credentials cannot be read; correct " + who
 	}
 	return ""

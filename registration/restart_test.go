@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -23,7 +23,7 @@ func TestKeeper_ARestartPublishesNothingAgain(t *testing.T) {
 		}
 		day, changed := entry("day", "10.0.0.1", 80, 0), entry("changed", "10.0.0.1", 80, 0)
 		short := entry("short", "10.0.0.1", 80, 30*time.Second)
-		never := entry("never", "10.0.0.1", 80, muster.RegistrationTTLForever)
+		never := entry("never", "10.0.0.1", 80, model.RegistrationTTLForever)
 		k, stop := start()
 		k.Replace(wanted(day, short, changed, never))
 		wait(t, k)

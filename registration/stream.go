@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // The defaults of StreamOptions, and the maximum number of replicas.
@@ -51,11 +51,11 @@ type StreamOptions struct {
 func (o *StreamOptions) Validate() error {
 	switch {
 	case o.Replicas < 0 || o.Replicas > MaxReplicas:
-		return muster.InvalidField("registration-replicas", "%d is not between 1 and %d", o.Replicas, MaxReplicas)
-	case o.MaxAge != 0 && o.MaxAge < muster.MinRegistrationTTL:
-		return muster.InvalidField("registration-max-age", "%s is below %s", o.MaxAge, muster.MinRegistrationTTL)
+		return model.InvalidField("registration-replicas", "%d is not between 1 and %d", o.Replicas, MaxReplicas)
+	case o.MaxAge != 0 && o.MaxAge < model.MinRegistrationTTL:
+		return model.InvalidField("registration-max-age", "%s is below %s", o.MaxAge, model.MinRegistrationTTL)
 	case strings.ContainsAny(o.Name, " \t\r\n.*>/\\"):
-		return muster.InvalidField("registration-stream",
+		return model.InvalidField("registration-stream",
 			"%.80q is no name of a stream; use letters, digits, hyphens and underscores", o.Name)
 	}
 	return nil

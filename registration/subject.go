@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Prefix is the beginning of all subjects of the feed.
@@ -28,12 +28,12 @@ type Key struct {
 
 // Subject returns the subject of a valid entry. Entries that differ only in priority, annotations or TTL have the same
 // subject.
-func Subject(r *muster.Registration) string {
+func Subject(r *model.Registration) string {
 	return strings.Join([]string{Prefix, r.Cluster, r.Protocol, r.Service, addressToken(r.Address), Instance(r)}, ".")
 }
 
 // Instance returns the last token of an entry's subject, which distinguishes entries that differ only in their port.
-func Instance(r *muster.Registration) string {
+func Instance(r *model.Registration) string {
 	port := noPort
 	if r.Port != nil {
 		port = strconv.Itoa(*r.Port)
@@ -64,7 +64,7 @@ func ParseSubject(subject string) (Key, error) {
 		return Key{}, fmt.Errorf("subject %.200q is not %s and five parts", subject, Prefix)
 	}
 	for _, name := range tokens[:3] {
-		if !muster.IsRegistrationName(name) {
+		if !model.IsRegistrationName(name) {
 			return Key{}, fmt.Errorf("subject %.200q: %.80q is no name", subject, name)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // refreshesPerTTL is the number of times that an entry is published within its TTL.
@@ -20,7 +20,7 @@ func (t wireTTL) IsZero() bool { return t.Duration == nil }
 
 // MarshalJSON writes "never" or a duration in Go's format.
 func (t wireTTL) MarshalJSON() ([]byte, error) {
-	return json.Marshal(muster.FormatRegistrationTTL(*t.Duration))
+	return json.Marshal(model.FormatRegistrationTTL(*t.Duration))
 }
 
 // UnmarshalJSON accepts the formats of all publishers: a text or a number of nanoseconds. Null and values of 0 or less
@@ -55,12 +55,12 @@ func (t *wireTTL) parse(text string) error {
 		if _, err := strconv.ParseFloat(text, 64); err == nil { // seconds for people, nanoseconds for publishers
 			return fmt.Errorf("ttl: %.80q has no unit", text)
 		}
-		ttl, err = muster.ParseRegistrationTTL("ttl", text)
+		ttl, err = model.ParseRegistrationTTL("ttl", text)
 		if err != nil {
 			return err
 		}
 	}
-	if ttl > 0 || ttl == muster.RegistrationTTLForever {
+	if ttl > 0 || ttl == model.RegistrationTTLForever {
 		t.Duration = &ttl
 	}
 	return nil
@@ -70,7 +70,7 @@ func (t *wireTTL) parse(text string) error {
 // it without an error.
 func CheckTTL(field string, ttl *time.Duration, maxAge time.Duration) error {
 	if ttl != nil && *ttl > maxAge {
-		return muster.InvalidField(field,
+		return model.InvalidField(field,
 			"%s is longer than the feed keeps an entry, %s; give a shorter one, or never", *ttl, maxAge)
 	}
 	return nil
@@ -82,7 +82,7 @@ func Refresh(ttl *time.Duration, maxAge time.Duration) time.Duration {
 	switch {
 	case ttl == nil:
 		return maxAge / refreshesPerTTL
-	case *ttl == muster.RegistrationTTLForever:
+	case *ttl == model.RegistrationTTLForever:
 		return 0
 	default:
 		return min(*ttl, maxAge) / refreshesPerTTL

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Damage is a difference between the desired entries and the feed.
@@ -100,14 +100,14 @@ func strayOf(m *Message) Damage {
 }
 
 // damage compares a desired entry with the message in the stream.
-func (k *Keeper) damage(want *muster.Registration, m *Message) Damage {
+func (k *Keeper) damage(want *model.Registration, m *Message) Damage {
 	if m == nil || m.Gone != "" {
 		return Missing
 	}
 	data, err := Encode(want)
 	ttl := ""
 	if want.TTL != nil {
-		ttl = muster.FormatRegistrationTTL(*want.TTL)
+		ttl = model.FormatRegistrationTTL(*want.TTL)
 	}
 	switch {
 	case m.Origin != k.opts.Origin:

@@ -18,7 +18,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -119,7 +119,7 @@ func (r *recorder) until(t testing.TB, what string, is func(*recorder) bool) {
 
 func inSync(n int) func(*recorder) bool { return func(r *recorder) bool { return r.synced >= n } }
 
-func put(t testing.TB, pub registration.Publisher, entries ...*muster.Registration) {
+func put(t testing.TB, pub registration.Publisher, entries ...*model.Registration) {
 	t.Helper()
 	for _, r := range entries {
 		last, err := pub.Last(t.Context(), registration.Subject(r))
@@ -136,7 +136,7 @@ func put(t testing.TB, pub registration.Publisher, entries ...*muster.Registrati
 	}
 }
 
-func remove(t testing.TB, pub registration.Publisher, r *muster.Registration) {
+func remove(t testing.TB, pub registration.Publisher, r *model.Registration) {
 	t.Helper()
 	last, err := pub.Last(t.Context(), registration.Subject(r))
 	if err != nil || last == nil {
@@ -387,11 +387,11 @@ func TestFeed_RecoversFromALongOutage(t *testing.T) {
 		running(t, s.Run)
 		running(t, k.Run)
 		running(t, m.Run)
-		k.Replace(wanted(entry("stays", "10.0.0.1", 80, time.Minute), entry("goes", "10.0.0.1", 80, muster.RegistrationTTLForever), entry("changes", "10.0.0.1", 80, time.Hour)))
+		k.Replace(wanted(entry("stays", "10.0.0.1", 80, time.Minute), entry("goes", "10.0.0.1", 80, model.RegistrationTTLForever), entry("changes", "10.0.0.1", 80, time.Hour)))
 		wait(t, k)
 		e.Stop()
 		changed := entry("changes", "10.0.0.1", 80, time.Hour)
-		changed.Annotations = muster.Map{"version": "2"}
+		changed.Annotations = model.Map{"version": "2"}
 		k.Replace(wanted(entry("stays", "10.0.0.1", 80, time.Minute), changed, entry("new", "10.0.0.1", 80, 0)))
 		time.Sleep(30 * time.Minute)
 		if st := s.State(); st.Up || st.Reason == "" {

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -14,9 +14,9 @@ const addressesPerNode = 253
 
 // subnetOf returns the /24 of a node that registers. A node that returns keeps its own, unless another node has it now.
 // A new node that already runs instances gets the /24 of their addresses, if no other node has it.
-func (r *Registry) subnetOf(v View, before *muster.Node, in *muster.RegisterNodeInput) (string, error) {
+func (r *Registry) subnetOf(v View, before *model.Node, in *model.RegisterNodeInput) (string, error) {
 	if before != nil && !r.leavesNetwork(v, before, in) {
-		others := state.Where(v.NodesInSubnet(before.Subnet), (*muster.Node).Live)
+		others := state.Where(v.NodesInSubnet(before.Subnet), (*model.Node).Live)
 		if before.Live() || count(others) == 0 {
 			return before.Subnet, nil
 		}
@@ -24,7 +24,7 @@ func (r *Registry) subnetOf(v View, before *muster.Node, in *muster.RegisterNode
 	for k := range in.Instances {
 		m := &in.Instances[k]
 		addr, err := netip.ParseAddr(m.Addr)
-		ended := m.Status == muster.Stopped || m.Status == muster.Failed
+		ended := m.Status == model.Stopped || m.Status == model.Failed
 		if err != nil || ended || !r.opts.InstanceNetwork.Contains(addr) {
 			continue
 		}
@@ -37,13 +37,13 @@ func (r *Registry) subnetOf(v View, before *muster.Node, in *muster.RegisterNode
 
 // leavesNetwork reports whether a node gives up its /24: the cluster has another instance network now, and nothing runs
 // or starts in the old one.
-func (r *Registry) leavesNetwork(v View, n *muster.Node, in *muster.RegisterNodeInput) bool {
+func (r *Registry) leavesNetwork(v View, n *model.Node, in *model.RegisterNodeInput) bool {
 	subnet, err := netip.ParsePrefix(n.Subnet)
 	if err != nil || r.opts.InstanceNetwork.Contains(subnet.Addr()) {
 		return false
 	}
-	ended := func(s muster.InstanceStatus) bool {
-		return s == muster.Stopped || s == muster.Failed || s == muster.Terminated
+	ended := func(s model.InstanceStatus) bool {
+		return s == model.Stopped || s == model.Failed || s == model.Terminated
 	}
 	for i := range v.InstancesOn(n.UID) {
 		if !ended(i.Status) {
@@ -51,13 +51,13 @@ func (r *Registry) leavesNetwork(v View, n *muster.Node, in *muster.RegisterNode
 		}
 	}
 	_, free := v.FreeSubnet(r.opts.InstanceNetwork)
-	runs := func(m muster.InstanceReportInput) bool { return !ended(m.Status) }
+	runs := func(m model.InstanceReportInput) bool { return !ended(m.Status) }
 	return free && !slices.ContainsFunc(in.Instances, runs)
 }
 
 // reserved reports whether a subnet belongs to another machine. A forgotten machine that joins again is recognised by
 // its name, or by its boot if it has another name now.
-func reserved(v View, subnet string, in *muster.RegisterNodeInput) bool {
+func reserved(v View, subnet string, in *model.RegisterNodeInput) bool {
 	for n := range v.NodesInSubnet(subnet) {
 		if !n.Forgotten || n.ID != in.ID && (in.BootID == "" || n.BootID != in.BootID) {
 			return true
@@ -71,8 +71,8 @@ func (r *Registry) freeSubnet(v View) (string, error) {
 	if subnet, ok := v.FreeSubnet(r.opts.InstanceNetwork); ok {
 		return subnet.String(), nil
 	}
-	return "", &muster.Error{
-		Code: muster.Limit, Message: "the instance network " + r.opts.InstanceNetwork.String() +
+	return "", &model.Error{
+		Code: model.Limit, Message: "the instance network " + r.opts.InstanceNetwork.String() +
 			" has no /24 left for another node: start the server with a larger --instance-network",
 		Details: map[string]any{"limit": "instance-network"},
 	}
@@ -80,7 +80,7 @@ func (r *Registry) freeSubnet(v View) (string, error) {
 
 // freeAddress returns the first free address of a node's /24, or "" when there is none. The address of a terminated
 // instance becomes free after AddressRest. Addresses in others are taken, too.
-func (r *Registry) freeAddress(v View, n *muster.Node, others map[string]bool) string {
+func (r *Registry) freeAddress(v View, n *model.Node, others map[string]bool) string {
 	subnet, err := netip.ParsePrefix(n.Subnet)
 	if err != nil {
 		return ""
@@ -106,20 +106,20 @@ func (r *Registry) freeAddress(v View, n *muster.Node, others map[string]bool) s
 
 // readdress gives an instance an address of its node's present network, if its address belongs to another network. An
 // instance that the node brought along needs this before its next generation starts.
-func (r *Registry) readdress(v View, i *muster.Instance) error {
+func (r *Registry) readdress(v View, i *model.Instance) error {
 	n := v.NodeByUID(i.NodeUID)
 	if n == nil || !isOutside(n, i) {
 		return nil
 	}
 	if i.Addr = r.freeAddress(v, n, nil); i.Addr == "" {
-		return muster.Errorf(muster.NoCapacity,
+		return model.Errorf(model.NoCapacity,
 			"node %s has no free address for instance %s: terminate another instance on this node first", n.ID, i.ID)
 	}
 	return nil
 }
 
 // isOutside reports whether an instance has no address in its node's network, so that other nodes do not reach it.
-func isOutside(n *muster.Node, i *muster.Instance) bool {
+func isOutside(n *model.Node, i *model.Instance) bool {
 	subnet, err := netip.ParsePrefix(n.Subnet)
 	addr, addrErr := netip.ParseAddr(i.Addr)
 	return err == nil && (addrErr != nil || !subnet.Contains(addr))

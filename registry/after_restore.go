@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -14,7 +14,7 @@ const restoredHolds = time.Hour
 
 // checkHistory begins a new epoch when a report proves that the database was restored from a backup. Reports can do
 // this only once per start of the server, which limits the harm of a stolen node key.
-func (r *Registry) checkHistory(ctx context.Context, n *muster.Node, in *muster.ReportInstancesInput) error {
+func (r *Registry) checkHistory(ctx context.Context, n *model.Node, in *model.ReportInstancesInput) error {
 	if r.commits.Began.Load() {
 		return nil
 	}
@@ -36,7 +36,7 @@ func (r *Registry) checkHistory(ctx context.Context, n *muster.Node, in *muster.
 }
 
 // labelsOf returns the labels of a report and of its machines.
-func labelsOf(in *muster.ReportInstancesInput) []state.Label {
+func labelsOf(in *model.ReportInstancesInput) []state.Label {
 	labels := append(make([]state.Label, 0, 1+len(in.Instances)), state.ParseLabel(in.Epoch))
 	for k := range in.Instances {
 		labels = append(labels, state.ParseLabel(in.Instances[k].Epoch))
@@ -47,8 +47,8 @@ func labelsOf(in *muster.ReportInstancesInput) []state.Label {
 // evidence returns why a report proves that changes were lost since the present epoch began, and where the lost history
 // departed. It returns "" when the report proves nothing.
 func (r *Registry) evidence(
-	m *state.Meta, uid muster.NodeUID, in *muster.ReportInstancesInput, labels []state.Label,
-) (why string, fork *muster.ServerStart) {
+	m *state.Meta, uid model.NodeUID, in *model.ReportInstancesInput, labels []state.Label,
+) (why string, fork *model.ServerStart) {
 	for _, label := range labels {
 		if why, fork = m.Lineage.Restored(label, m.Head.Revision); why != "" {
 			return why, fork
@@ -84,8 +84,8 @@ func (r *Registry) settleRestore(ctx context.Context) error {
 				w.Node(n, "the database was restored: its drain was cancelled; drain it again, or uncordon it")
 			}
 		}
-		w.Condition(&muster.Condition{
-			Name: muster.Restored, Status: muster.Holds, Since: state.Stamp(r.opts.Now()),
+		w.Condition(&model.Condition{
+			Name: model.Restored, Status: model.Holds, Since: state.Stamp(r.opts.Now()),
 			Reason: fmt.Sprintf("the database was restored to revision %d (%s); instances and services created after that revision are listed as UNKNOWN: adopt or terminate them", last.Revision, last.Reason),
 		})
 		return nil
@@ -94,7 +94,7 @@ func (r *Registry) settleRestore(ctx context.Context) error {
 
 // toldOfRestore reports whether the condition RESTORED refers to the present epoch.
 func toldOfRestore(v View) bool {
-	c, m := v.Condition(muster.Restored), v.Meta()
+	c, m := v.Condition(model.Restored), v.Meta()
 	for _, s := range m.Lineage.Starts {
 		if s.Epoch == m.Epoch {
 			return c != nil && c.Revision > s.Revision
@@ -105,15 +105,15 @@ func toldOfRestore(v View) bool {
 
 // restoreIsOver reports whether the condition RESTORED can end.
 func (r *Registry) restoreIsOver(v View, now time.Time) bool {
-	c := v.Condition(muster.Restored)
-	if c == nil || c.Status != muster.Holds || now.Sub(c.Since) < restoredHolds {
+	c := v.Condition(model.Restored)
+	if c == nil || c.Status != model.Holds || now.Sub(c.Since) < restoredHolds {
 		return false
 	}
-	for range v.InstancesIn(muster.Unknown) {
+	for range v.InstancesIn(model.Unknown) {
 		return false
 	}
 	for s := range v.Services() {
-		if s.Status == muster.ServiceUnknown {
+		if s.Status == model.ServiceUnknown {
 			return false
 		}
 	}

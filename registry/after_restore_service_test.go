@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -17,8 +17,8 @@ func (a *agentOf) runServices(t *testing.T, w *world) {
 			if m := &a.machines[k]; m.Machine == i.Machine {
 				m.Services = nil
 				for _, s := range i.Services {
-					m.Services = append(m.Services, muster.ServiceReportInput{
-						ID: s.ID, Generation: s.Generation, Status: muster.ServiceRunning, Health: muster.HealthOK, Record: s.Record,
+					m.Services = append(m.Services, model.ServiceReportInput{
+						ID: s.ID, Generation: s.Generation, Status: model.ServiceRunning, Health: model.HealthOK, Record: s.Record,
 					})
 				}
 			}
@@ -27,7 +27,7 @@ func (a *agentOf) runServices(t *testing.T, w *world) {
 	a.reports(t, w)
 }
 
-func (a *agentOf) assigned(t *testing.T, w *world, name string) *muster.ServiceAssignment {
+func (a *agentOf) assigned(t *testing.T, w *world, name string) *model.ServiceAssignment {
 	t.Helper()
 	a.fetches(t, w)
 	for _, i := range a.desired.Instances {
@@ -47,11 +47,11 @@ func TestRestore_ServicesOfInstancesThatChange(t *testing.T) {
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a := &agentOf{node: w.join(t, "a", 4, 4096)}
-	first, second := w.launch(t, launch(muster.Nano)), w.launch(t, launch(muster.Nano))
+	first, second := w.launch(t, launch(model.Nano)), w.launch(t, launch(model.Nano))
 	a.fetches(t, w)
 	a.reports(t, w)
-	deploy := func(name string, in *muster.Instance) *muster.Service {
-		s, _, err := w.DeployService(ctx, muster.DeployServiceInput{Name: name, InstanceID: &in.ID, Command: []string{"x"}})
+	deploy := func(name string, in *model.Instance) *model.Service {
+		s, _, err := w.DeployService(ctx, model.DeployServiceInput{Name: name, InstanceID: &in.ID, Command: []string{"x"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -99,10 +99,10 @@ func TestRestore_LeavesServicesAsTheyRun(t *testing.T) {
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a := &agentOf{node: w.join(t, "a", 4, 4096)}
-	host := w.launch(t, launch(muster.Nano))
+	host := w.launch(t, launch(model.Nano))
 	a.fetches(t, w)
 	a.reports(t, w)
-	must := func(s *muster.Service, _ int64, err error) *muster.Service {
+	must := func(s *model.Service, _ int64, err error) *model.Service {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
@@ -110,10 +110,10 @@ func TestRestore_LeavesServicesAsTheyRun(t *testing.T) {
 		return s
 	}
 	port := 8000
-	deploy := func(name string) *muster.Service {
+	deploy := func(name string) *model.Service {
 		port++
-		return must(w.DeployService(ctx, muster.DeployServiceInput{
-			Name: name, InstanceID: &host.ID, Command: []string{"x"}, Port: port, Publish: &muster.Published{Protocol: muster.TCP},
+		return must(w.DeployService(ctx, model.DeployServiceInput{
+			Name: name, InstanceID: &host.ID, Command: []string{"x"}, Port: port, Publish: &model.Published{Protocol: model.TCP},
 		}))
 	}
 	kept, started, removed := deploy("kept"), deploy("started"), deploy("removed")
@@ -129,7 +129,7 @@ func TestRestore_LeavesServicesAsTheyRun(t *testing.T) {
 	younger := deploy("younger")
 	a.runServices(t, w)
 	m := &a.machines[0]
-	m.Services = slices.DeleteFunc(m.Services, func(s muster.ServiceReportInput) bool { return s.ID == removed.ID })
+	m.Services = slices.DeleteFunc(m.Services, func(s model.ServiceReportInput) bool { return s.ID == removed.ID })
 	w.stop()
 
 	putBack()
@@ -142,7 +142,7 @@ func TestRestore_LeavesServicesAsTheyRun(t *testing.T) {
 	}
 	a.reports(t, w)
 	for name, runs := range map[string]bool{kept.Name: true, started.Name: true, "new": true, removed.Name: false} {
-		if s := a.assigned(t, w, name); (s.Desired == muster.WantRunning && !s.Ended) != runs {
+		if s := a.assigned(t, w, name); (s.Desired == model.WantRunning && !s.Ended) != runs {
 			t.Errorf("%s is assigned as %s, ended: %t; want it to run: %t", name, s.Desired, s.Ended, runs)
 		}
 	}
@@ -153,18 +153,18 @@ func TestRestore_LeavesServicesAsTheirRecordsSay(t *testing.T) {
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a := &agentOf{node: w.join(t, "a", 4, 4096)}
-	host := w.launch(t, launch(muster.Nano))
+	host := w.launch(t, launch(model.Nano))
 	a.fetches(t, w)
 	a.reports(t, w)
-	must := func(s *muster.Service, _ int64, err error) muster.ServiceID {
+	must := func(s *model.Service, _ int64, err error) model.ServiceID {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 		return s.ID
 	}
-	deploy := func(name string) muster.ServiceID {
-		return must(w.DeployService(ctx, muster.DeployServiceInput{Name: name, InstanceID: &host.ID, Command: []string{"x"}}))
+	deploy := func(name string) model.ServiceID {
+		return must(w.DeployService(ctx, model.DeployServiceInput{Name: name, InstanceID: &host.ID, Command: []string{"x"}}))
 	}
 	deploy("kept")
 	started, stopped, overruled := deploy("started"), deploy("stopped"), deploy("overruled")
@@ -187,13 +187,13 @@ func TestRestore_LeavesServicesAsTheirRecordsSay(t *testing.T) {
 	}
 	w = open(t, setup{dir: dir})
 	must(w.RestartService(ctx, overruled))
-	a.desired = &muster.Assignments{}
+	a.desired = &model.Assignments{}
 	for k := range a.machines[0].Services {
-		a.machines[0].Services[k].Status = muster.ServicePending
+		a.machines[0].Services[k].Status = model.ServicePending
 	}
 	a.reports(t, w)
 	for name, runs := range map[string]bool{"kept": true, "started": true, "stopped": false, "overruled": true} {
-		if s := a.assigned(t, w, name); (s.Desired == muster.WantRunning && !s.Ended) != runs {
+		if s := a.assigned(t, w, name); (s.Desired == model.WantRunning && !s.Ended) != runs {
 			t.Errorf("%s is assigned as %s, ended: %t; want it to run: %t", name, s.Desired, s.Ended, runs)
 		}
 	}

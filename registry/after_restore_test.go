@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // snapshot copies the database of a server that has stopped.
@@ -31,9 +31,9 @@ func snapshot(t *testing.T, dir string) (putBack func()) {
 
 // agentOf is what the agent of a node remembers of a server, whatever becomes of that.
 type agentOf struct {
-	node     *muster.Node
-	desired  *muster.Assignments
-	machines []muster.InstanceReportInput
+	node     *model.Node
+	desired  *model.Assignments
+	machines []model.InstanceReportInput
 	sequence int64
 }
 
@@ -50,10 +50,10 @@ func (a *agentOf) fetches(t *testing.T, w *world) {
 		for k := range a.machines {
 			there = there || a.machines[k].Machine == i.Machine
 		}
-		if !there && i.Desired == muster.WantRunning {
-			a.machines = append(a.machines, muster.InstanceReportInput{
+		if !there && i.Desired == model.WantRunning {
+			a.machines = append(a.machines, model.InstanceReportInput{
 				Machine: i.Machine, Epoch: desired.Epoch, ID: i.ID, Name: i.Name,
-				Generation: i.Generation, Status: muster.Running, Addr: i.Addr,
+				Generation: i.Generation, Status: model.Running, Addr: i.Addr,
 			})
 		}
 	}
@@ -62,7 +62,7 @@ func (a *agentOf) fetches(t *testing.T, w *world) {
 func (a *agentOf) reports(t *testing.T, w *world) (remove []string) {
 	t.Helper()
 	a.sequence++
-	remove, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{
+	remove, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{
 		UID: a.node.UID, Incarnation: 1, Sequence: a.sequence, Epoch: a.desired.Epoch, AppliedRevision: a.desired.DesiredRevision, Instances: a.machines,
 	})
 	if err != nil {
@@ -77,8 +77,8 @@ func TestRestore_IsNoticedByWhatNodesReport(t *testing.T) {
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a, b := &agentOf{node: w.join(t, "a", 4, 4096)}, &agentOf{node: w.join(t, "b", 4, 4096)}
-	on := func(w *world, node string) *muster.Instance {
-		in := launch(muster.Nano)
+	on := func(w *world, node string) *model.Instance {
+		in := launch(model.Nano)
 		in.NodeID = &node
 		return w.launch(t, in)
 	}
@@ -106,7 +106,7 @@ func TestRestore_IsNoticedByWhatNodesReport(t *testing.T) {
 		t.Fatalf("the server gives out %s, want %s: it cannot know better", again.ID, younger.ID)
 	}
 	_, err := w.Assignments(ctx, b.node.UID, 1)
-	wantCode(t, err, muster.UnknownNode)
+	wantCode(t, err, model.UnknownNode)
 	if remove := b.reports(t, w); len(remove) != 0 {
 		t.Errorf("b is to remove %v", remove)
 	}
@@ -117,26 +117,26 @@ func TestRestore_IsNoticedByWhatNodesReport(t *testing.T) {
 	if second == epoch {
 		t.Error("nobody noticed")
 	}
-	wantStatus(t, w, kept.ID, muster.Running)
-	found := map[string]*muster.Instance{}
+	wantStatus(t, w, kept.ID, model.Running)
+	found := map[string]*model.Instance{}
 	for i := range w.View().Instances() {
-		if i.Status == muster.Unknown {
+		if i.Status == model.Unknown {
 			found[i.Machine] = i
 		}
 	}
 	if len(found) != 2 || found[younger.Machine] == nil || found[ended.Machine] == nil || found[younger.Machine].ID == younger.ID {
 		t.Errorf("found %+v", found)
 	}
-	if now := wantStatus(t, w, again.ID, muster.Provisioning); now.Machine == younger.Machine || now.Addr == younger.Addr {
+	if now := wantStatus(t, w, again.ID, model.Provisioning); now.Machine == younger.Machine || now.Addr == younger.Addr {
 		t.Errorf("%s is to be launched as %s at %s, which is another one", now.ID, now.Machine, now.Addr)
 	}
 	b.fetches(t, w)
 	b.reports(t, w)
-	wantStatus(t, w, again.ID, muster.Running)
+	wantStatus(t, w, again.ID, model.Running)
 	if next := on(w, "a"); strings.TrimPrefix(string(next.ID), "i-1") == string(next.ID) || len(next.ID) != len("i-10000") {
 		t.Errorf("the next id is %s, want one above 10000", next.ID)
 	}
-	if c := w.View().Condition(muster.Restored); c == nil || c.Status != muster.Holds {
+	if c := w.View().Condition(model.Restored); c == nil || c.Status != model.Holds {
 		t.Errorf("the condition is %+v", c)
 	}
 	w.stop()
@@ -150,7 +150,7 @@ func TestRestore_IsNoticedByWhatNodesReport(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.fetches(t, w)
-	if len(a.desired.Instances) == 0 || a.desired.Instances[0].Desired != muster.WantRunning {
+	if len(a.desired.Instances) == 0 || a.desired.Instances[0].Desired != model.WantRunning {
 		t.Errorf("a is told %+v", a.desired.Instances)
 	}
 }

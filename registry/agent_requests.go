@@ -5,39 +5,39 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/agentport"
+	"github.com/muster-cloud/muster/model"
 )
 
 // agentRequests forwards requests of the server to agents. Each agent opens a connection and waits on it for requests.
 // They are not part of the state: a restart of the server drops them.
 type agentRequests struct {
 	mu     sync.Mutex
-	agents map[muster.NodeUID]*connectedAgent
+	agents map[model.NodeUID]*connectedAgent
 	last   int64 // id of the newest request
 }
 
 type connectedAgent struct {
 	incarnation int64
-	requests    chan *muster.AgentRequest
+	requests    chan *model.AgentRequest
 	nudged      chan struct{} // holds at most one nudge
 	gone        chan struct{} // closed when the connection ends
-	waiting     map[int64]chan<- *muster.AgentAnswerInput
+	waiting     map[int64]chan<- *model.AgentAnswerInput
 }
 
 // connect adds the connection of an agent and ends the earlier one of the same node.
-func (d *agentRequests) connect(uid muster.NodeUID, incarnation int64) *connectedAgent {
+func (d *agentRequests) connect(uid model.NodeUID, incarnation int64) *connectedAgent {
 	v := &connectedAgent{
 		incarnation: incarnation,
-		requests:    make(chan *muster.AgentRequest),
+		requests:    make(chan *model.AgentRequest),
 		nudged:      make(chan struct{}, 1),
 		gone:        make(chan struct{}),
-		waiting:     map[int64]chan<- *muster.AgentAnswerInput{},
+		waiting:     map[int64]chan<- *model.AgentAnswerInput{},
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.agents == nil {
-		d.agents = map[muster.NodeUID]*connectedAgent{}
+		d.agents = map[model.NodeUID]*connectedAgent{}
 	}
 	if before := d.agents[uid]; before != nil {
 		close(before.gone)
@@ -47,7 +47,7 @@ func (d *agentRequests) connect(uid muster.NodeUID, incarnation int64) *connecte
 }
 
 // disconnect removes a connection unless a newer one has replaced it.
-func (d *agentRequests) disconnect(uid muster.NodeUID, v *connectedAgent) {
+func (d *agentRequests) disconnect(uid model.NodeUID, v *connectedAgent) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.agents[uid] == v {
@@ -56,7 +56,7 @@ func (d *agentRequests) disconnect(uid muster.NodeUID, v *connectedAgent) {
 	}
 }
 
-func (d *agentRequests) agent(uid muster.NodeUID) *connectedAgent {
+func (d *agentRequests) agent(uid model.NodeUID) *connectedAgent {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.agents[uid]
@@ -64,7 +64,7 @@ func (d *agentRequests) agent(uid muster.NodeUID) *connectedAgent {
 
 // nudgeIfMoved nudges an agent that has left its default port, and reports whether it did. The agent must be
 // connected.
-func (d *agentRequests) nudgeIfMoved(n *muster.Node) bool {
+func (d *agentRequests) nudgeIfMoved(n *model.Node) bool {
 	if !slices.Contains(n.Features, agentport.Moved) {
 		return false
 	}
@@ -81,12 +81,12 @@ func (d *agentRequests) nudgeIfMoved(n *muster.Node) bool {
 
 // ask sends a request to the agent of a node and waits for the answer. It returns nil when the agent is not connected
 // or disconnects.
-func (d *agentRequests) ask(ctx context.Context, uid muster.NodeUID, request muster.AgentRequest) (*muster.AgentAnswerInput, error) {
+func (d *agentRequests) ask(ctx context.Context, uid model.NodeUID, request model.AgentRequest) (*model.AgentAnswerInput, error) {
 	v := d.agent(uid)
 	if v == nil {
 		return nil, nil
 	}
-	answer := make(chan *muster.AgentAnswerInput, 1)
+	answer := make(chan *model.AgentAnswerInput, 1)
 	d.mu.Lock()
 	d.last++
 	request.ID = d.last
@@ -115,7 +115,7 @@ func (d *agentRequests) ask(ctx context.Context, uid muster.NodeUID, request mus
 }
 
 // answer delivers the answer of an agent and reports whether a caller still waited for it.
-func (d *agentRequests) answer(in *muster.AgentAnswerInput) bool {
+func (d *agentRequests) answer(in *model.AgentAnswerInput) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	v := d.agents[in.UID]
@@ -130,7 +130,7 @@ func (d *agentRequests) answer(in *muster.AgentAnswerInput) bool {
 // AgentRequests passes the server's requests for a node's agent to yield. It returns when ctx ends, when yield fails,
 // or with CONFLICT when a newer connection of the node replaces this one. UNKNOWN_NODE: the agent must register again;
 // SUPERSEDED: it must stop.
-func (r *Registry) AgentRequests(ctx context.Context, uid muster.NodeUID, incarnation int64, yield func(*muster.AgentRequest) error) error {
+func (r *Registry) AgentRequests(ctx context.Context, uid model.NodeUID, incarnation int64, yield func(*model.AgentRequest) error) error {
 	node, err := r.speaker(ctx, r.View(), uid, incarnation)
 	if err != nil {
 		return err
@@ -141,7 +141,7 @@ func (r *Registry) AgentRequests(ctx context.Context, uid muster.NodeUID, incarn
 	for {
 		select {
 		case <-v.nudged:
-			if err := yield(&muster.AgentRequest{ID: agentport.NudgeID}); err != nil {
+			if err := yield(&model.AgentRequest{ID: agentport.NudgeID}); err != nil {
 				return err
 			}
 		case request := <-v.requests:
@@ -149,7 +149,7 @@ func (r *Registry) AgentRequests(ctx context.Context, uid muster.NodeUID, incarn
 				return err
 			}
 		case <-v.gone:
-			return muster.Errorf(muster.Conflict, "a newer connection of the node replaced this one")
+			return model.Errorf(model.Conflict, "a newer connection of the node replaced this one")
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -157,7 +157,7 @@ func (r *Registry) AgentRequests(ctx context.Context, uid muster.NodeUID, incarn
 }
 
 // AnswerAgentRequest delivers the answer of an agent and reports whether a caller still waited for it.
-func (r *Registry) AnswerAgentRequest(ctx context.Context, in muster.AgentAnswerInput) (wanted bool, err error) {
+func (r *Registry) AnswerAgentRequest(ctx context.Context, in model.AgentAnswerInput) (wanted bool, err error) {
 	if err := in.Validate(); err != nil {
 		return false, err
 	}

@@ -10,29 +10,29 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // setting is a field of an app or a release as text.
 type setting struct{ field, text string }
 
 // differences compares two lists of the same fields. before is nil for a new app.
-func differences(before, after []setting) (changes []muster.FieldChange) {
+func differences(before, after []setting) (changes []model.FieldChange) {
 	for i, s := range after {
 		from := ""
 		if before != nil {
 			from = before[i].text
 		}
 		if from != s.text {
-			changes = append(changes, muster.FieldChange{Field: s.field, From: from, To: s.text})
+			changes = append(changes, model.FieldChange{Field: s.field, From: from, To: s.text})
 		}
 	}
 	return changes
 }
 
 // appChanges returns the changed settings that are not part of a release.
-func appChanges(before, after *muster.App) []muster.FieldChange {
-	list := func(a *muster.App) []setting {
+func appChanges(before, after *model.App) []model.FieldChange {
+	list := func(a *model.App) []setting {
 		if a == nil {
 			return nil
 		}
@@ -54,14 +54,14 @@ func appChanges(before, after *muster.App) []muster.FieldChange {
 	changes := differences(list(before), list(after))
 	if before != nil && before.Desired != after.Desired {
 		changes = append(changes,
-			muster.FieldChange{Field: "desired", From: string(before.Desired), To: string(after.Desired)})
+			model.FieldChange{Field: "desired", From: string(before.Desired), To: string(after.Desired)})
 	}
 	return changes
 }
 
 // releaseChanges returns everything in which the replicas of two releases differ. It says that a variable changes,
 // never what its value is. before has no number for a new app.
-func releaseChanges(before, after *muster.Release) []muster.FieldChange {
+func releaseChanges(before, after *model.Release) []model.FieldChange {
 	var was []setting
 	if before.Number != 0 {
 		was = releaseSettings(before)
@@ -72,7 +72,7 @@ func releaseChanges(before, after *muster.Release) []muster.FieldChange {
 	for _, name := range slices.Compact(names) {
 		old, had := before.Env[name]
 		value, has := after.Env[name]
-		change := muster.FieldChange{Field: "env." + name}
+		change := model.FieldChange{Field: "env." + name}
 		switch {
 		case !had:
 			change.To = "(a value)"
@@ -88,7 +88,7 @@ func releaseChanges(before, after *muster.Release) []muster.FieldChange {
 	return changes
 }
 
-func releaseSettings(r *muster.Release) []setting {
+func releaseSettings(r *model.Release) []setting {
 	s := &r.Spec
 	node := ""
 	if s.NodeID != nil {
@@ -134,7 +134,7 @@ func givenText[T any](setting *T) string {
 }
 
 // imageText returns the image of a release with the beginning of its digest.
-func imageText(r *muster.Release) string {
+func imageText(r *model.Release) string {
 	if digits, ok := strings.CutPrefix(r.ImageDigest, "sha256:"); ok {
 		return fmt.Sprintf("%s (%.12s)", r.Spec.Image, digits)
 	}
@@ -158,7 +158,7 @@ func word(text string) string {
 	return text
 }
 
-func mapText(m muster.Map) string {
+func mapText(m model.Map) string {
 	return joined(slices.Sorted(maps.Keys(m)), " ", func(key string) string { return word(key) + "=" + word(m[key]) })
 }
 
@@ -172,7 +172,7 @@ func valueText(v reflect.Value) string {
 	switch value := v.Interface().(type) {
 	case time.Duration:
 		return value.String()
-	case muster.Map:
+	case model.Map:
 		return mapText(value)
 	case []string:
 		return word(joined(value, " ", word))

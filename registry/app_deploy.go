@@ -5,39 +5,39 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Deployment is the result of a mutation that may begin a rollout.
 type Deployment struct {
-	App      *muster.App
-	Release  *muster.Release // to be rolled out; it may run already
-	Changes  []muster.FieldChange
+	App      *model.App
+	Release  *model.Release // to be rolled out; it may run already
+	Changes  []model.FieldChange
 	Revision int64
-	Volumes  []muster.PlannedVolume
-	Warnings []muster.Warning
+	Volumes  []model.PlannedVolume
+	Warnings []model.Warning
 }
 
 // DeployApp creates an app or changes it. If what replicas run has changed, it creates a release and returns while that
 // is rolled out. A rollout in progress is superseded. A repeated requestId returns the app and the release in their
 // present state.
-func (r *Registry) DeployApp(ctx context.Context, in muster.DeployAppInput) (*Deployment, error) {
+func (r *Registry) DeployApp(ctx context.Context, in model.DeployAppInput) (*Deployment, error) {
 	if err := r.checkDeployment(ctx, &in); err != nil {
 		return nil, err
 	}
-	request := r.newOnce(muster.PrincipalOf(ctx), in.RequestID, in)
+	request := r.newOnce(model.PrincipalOf(ctx), in.RequestID, in)
 	if earlier, err := request.earlier(r.View()); earlier == "" && err == nil {
 		if err := r.provideFiles(ctx, &in); err != nil {
 			return nil, err
 		}
 	}
 	return r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
-		return r.deployApp(v, w, &in, muster.PrincipalOf(ctx).Actor().Name)
+		return r.deployApp(v, w, &in, model.PrincipalOf(ctx).Actor().Name)
 	})
 }
 
-func (r *Registry) checkDeployment(ctx context.Context, in *muster.DeployAppInput) error {
+func (r *Registry) checkDeployment(ctx context.Context, in *model.DeployAppInput) error {
 	if err := cmp.Or(wholeCluster(ctx), in.Validate()); err != nil {
 		return err
 	}
@@ -45,9 +45,9 @@ func (r *Registry) checkDeployment(ctx context.Context, in *muster.DeployAppInpu
 }
 
 // provideFiles pulls the image that a deployment names if the cluster lacks it, and retains its upload.
-func (r *Registry) provideFiles(ctx context.Context, in *muster.DeployAppInput) error {
+func (r *Registry) provideFiles(ctx context.Context, in *model.DeployAppInput) error {
 	if in.Image != nil {
-		if err := r.provideImage(ctx, &muster.LaunchInstanceInput{Image: *in.Image}); err != nil {
+		if err := r.provideImage(ctx, &model.LaunchInstanceInput{Image: *in.Image}); err != nil {
 			return err
 		}
 	}
@@ -70,7 +70,7 @@ func (r *Registry) rollOut(
 		if earlier != "" {
 			release := v.ReleaseByID(earlier)
 			if release == nil {
-				return muster.Errorf(muster.NotFound,
+				return model.Errorf(model.NotFound,
 					"the release %s that this requestId deployed was deleted a while ago: use a new requestId", earlier)
 			}
 			out = &Deployment{App: v.App(release.AppID), Release: release}
@@ -84,34 +84,34 @@ func (r *Registry) rollOut(
 	if err != nil {
 		return nil, err
 	}
-	out.Revision, out.Changes = revision, append([]muster.FieldChange{}, out.Changes...)
+	out.Revision, out.Changes = revision, append([]model.FieldChange{}, out.Changes...)
 	return out, nil
 }
 
 // deployApp merges an input into an app.
-func (r *Registry) deployApp(v View, w *Writes, in *muster.DeployAppInput, actor string) (*Deployment, error) {
-	before := v.AppAt(muster.AppPath(in.Project, in.Name))
-	a := &muster.App{
-		ID: muster.AppIDOf(v.Meta().Sequences[muster.AppSequence] + 1), Name: in.Name, Replicas: 1,
-		Project: cmp.Or(in.Project, muster.DefaultProject), CreatedAt: state.Stamp(r.opts.Now()),
-		DefaultsVersion: muster.CurrentDefaults,
+func (r *Registry) deployApp(v View, w *Writes, in *model.DeployAppInput, actor string) (*Deployment, error) {
+	before := v.AppAt(model.AppPath(in.Project, in.Name))
+	a := &model.App{
+		ID: model.AppIDOf(v.Meta().Sequences[model.AppSequence] + 1), Name: in.Name, Replicas: 1,
+		Project: cmp.Or(in.Project, model.DefaultProject), CreatedAt: state.Stamp(r.opts.Now()),
+		DefaultsVersion: model.CurrentDefaults,
 	}
-	base := &muster.Release{}
+	base := &model.Release{}
 	if before != nil {
-		if a = before.Clone(); a.Desired == muster.WantTerminated {
+		if a = before.Clone(); a.Desired == model.WantTerminated {
 			return nil, beingRemoved(a)
 		}
 		base = v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
 	}
 	if before == nil && in.Image == nil && in.DeployURL == nil && in.Command == nil {
-		return nil, muster.InvalidField("command", "there is no app %s yet, and nothing says what it should run; "+
-			"give an image, files or a command, or see the list of apps", muster.AppPath(in.Project, in.Name))
+		return nil, model.InvalidField("command", "there is no app %s yet, and nothing says what it should run; "+
+			"give an image, files or a command, or see the list of apps", model.AppPath(in.Project, in.Name))
 	}
 	release, err := r.merge(v, a, base, in)
 	if err != nil {
 		return nil, err
 	}
-	a.Desired = muster.WantRunning
+	a.Desired = model.WantRunning
 	changes := releaseChanges(base, release)
 	out := &Deployment{App: a, Release: release, Changes: append(appChanges(before, a), changes...)}
 	isNew := len(changes) > 0 || a.TargetRelease == 0
@@ -140,12 +140,12 @@ func (r *Registry) deployApp(v View, w *Writes, in *muster.DeployAppInput, actor
 
 // merge applies the input to a, and returns the release that results from base and the input.
 func (r *Registry) merge(
-	v View, a *muster.App, base *muster.Release, in *muster.DeployAppInput,
-) (*muster.Release, error) {
+	v View, a *model.App, base *model.Release, in *model.DeployAppInput,
+) (*model.Release, error) {
 	settings, requested, env := in.Onto(base.Settings, a.Requested, base.Env)
 	image := base.Image()
 	if in.Image != nil || settings.Image == nil { // otherwise the image stays pinned
-		launch := muster.LaunchInstanceInput{Image: muster.DefaultImage}
+		launch := model.LaunchInstanceInput{Image: model.DefaultImage}
 		if settings.Image != nil {
 			launch.Image = *settings.Image
 		}
@@ -155,7 +155,7 @@ func (r *Registry) merge(
 			}
 		}
 	}
-	release, err := muster.NewRelease(a, settings, env, image)
+	release, err := model.NewRelease(a, settings, env, image)
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +169,7 @@ func (r *Registry) merge(
 		}
 	}
 	if a.Backup = in.BackupOnto(a.Backup); in.BackupEvery != nil && *in.BackupEvery > 0 && !release.HasVolumes() {
-		return nil, muster.InvalidField("backupEvery",
+		return nil, model.InvalidField("backupEvery",
 			"the app has no volume to back up; host directories do not count")
 	}
 	if in.Replicas != nil {
@@ -182,11 +182,11 @@ func (r *Registry) merge(
 }
 
 // checkRelease refuses a release whose replicas could never be launched.
-func (r *Registry) checkRelease(v View, release *muster.Release) error {
+func (r *Registry) checkRelease(v View, release *model.Release) error {
 	in := release.Replica(1)
 	launch := in.Launch()
 	if launch.NodeID != nil && v.LiveNode(*launch.NodeID) == nil {
-		return &muster.Error{Code: muster.NotFound, Field: "nodeId", Message: noNode(*launch.NodeID).Message}
+		return &model.Error{Code: model.NotFound, Field: "nodeId", Message: noNode(*launch.NodeID).Message}
 	}
 	if err := checkEnvNames(release.EnvNames, release.Image()); err != nil {
 		return err
@@ -199,9 +199,9 @@ func (r *Registry) checkRelease(v View, release *muster.Release) error {
 }
 
 // addRelease numbers a release, makes it the target of a, and deletes the releases that are no longer retained.
-func (r *Registry) addRelease(v View, w *Writes, a *muster.App, release *muster.Release, actor string) {
+func (r *Registry) addRelease(v View, w *Writes, a *model.App, release *model.Release, actor string) {
 	a.LatestRelease++
-	release.ID, release.AppID, release.Number = muster.ReleaseID(a.ID, a.LatestRelease), a.ID, a.LatestRelease
+	release.ID, release.AppID, release.Number = model.ReleaseID(a.ID, a.LatestRelease), a.ID, a.LatestRelease
 	release.Actor, release.CreatedAt = actor, state.Stamp(r.opts.Now())
 	release.Prepared = release.Prepared || len(release.BeforeDeploy) == 0
 	superseded := a.TargetRelease
@@ -211,38 +211,38 @@ func (r *Registry) addRelease(v View, w *Writes, a *muster.App, release *muster.
 		used[s.Replica.Release] = used[s.Replica.Release] || !s.Gone()
 	}
 	for _, old := range v.Releases(a.ID) {
-		if old.Number <= release.Number-muster.KeptReleases && !used[old.Number] {
+		if old.Number <= release.Number-model.KeptReleases && !used[old.Number] {
 			w.ForgetRelease(old, "newer releases are retained instead")
 		}
 	}
 }
 
 // aim makes a release, which must be a copy, the target of a. cause is the reason of a rollout that this supersedes.
-func (r *Registry) aim(v View, w *Writes, a *muster.App, release *muster.Release, cause string) {
+func (r *Registry) aim(v View, w *Writes, a *model.App, release *model.Release, cause string) {
 	if a.RollsOut() {
 		old := v.Release(a.ID, a.TargetRelease).Clone()
-		old.Status, old.StatusReason = muster.ReleaseSuperseded, cause+" before this rollout completed"
+		old.Status, old.StatusReason = model.ReleaseSuperseded, cause+" before this rollout completed"
 		w.Release(old, old.StatusReason)
-	} else if a.Status != muster.AppDeploying { // otherwise a replica may be missing for a moment
+	} else if a.Status != model.AppDeploying { // otherwise a replica may be missing for a moment
 		a.Baseline = 0
 	}
-	if a.Baseline = max(a.Baseline, placedReplicas(v, a)); a.Status == muster.AppStopping {
+	if a.Baseline = max(a.Baseline, placedReplicas(v, a)); a.Status == model.AppStopping {
 		a.Baseline = 0
 	}
 	a.TargetRelease, a.Paused, a.Rollout = release.Number, false, a.Requested.For(release)
 	a.UpdatedReplicas = 0 // until reconcileApps counts them
 	if a.RollsOut() {
-		release.Status, release.StatusReason, release.Output = muster.ReleaseRollingOut, "", ""
+		release.Status, release.StatusReason, release.Output = model.ReleaseRollingOut, "", ""
 		w.Release(release, cause)
 	}
 }
 
 // placedReplicas returns how many replica numbers have an instance on a healthy node.
-func placedReplicas(v View, a *muster.App) int {
+func placedReplicas(v View, a *model.App) int {
 	numbers := map[int]bool{}
 	for s := range v.ReplicasOf(a.ID) {
 		n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID)))
-		if s.Replica.Number > 0 && !s.Gone() && n != nil && n.Status == muster.Healthy {
+		if s.Replica.Number > 0 && !s.Gone() && n != nil && n.Status == model.Healthy {
 			numbers[s.Replica.Number] = true
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // inFarm runs a test with a simulated clock, and one node for each amount of memory.
@@ -30,32 +30,32 @@ func (f *farm) pass(d time.Duration) {
 // places returns the replicas of web that are not being removed, such as "web-1 n2".
 func (f *farm) places() (places []string) {
 	for _, s := range f.ReplicasOf(f.Seen(ctx).App("web")) {
-		if s.Desired == muster.WantRunning {
+		if s.Desired == model.WantRunning {
 			places = append(places, fmt.Sprint(s.Name, " ", f.nodeOf(s).ID))
 		}
 	}
 	return places
 }
 
-func (f *farm) nodeOf(s *muster.Service) *muster.Node {
+func (f *farm) nodeOf(s *model.Service) *model.Node {
 	return f.View().NodeByUID(f.Instance(s.InstanceID).NodeUID)
 }
 
-func (f *farm) first() *muster.Service { return f.ReplicasOf(f.Seen(ctx).App("web"))[0] }
+func (f *farm) first() *model.Service { return f.ReplicasOf(f.Seen(ctx).App("web"))[0] }
 
 // is checks the status of web, and that its reason contains a text.
-func (f *farm) is(status muster.AppStatus, reason string) {
+func (f *farm) is(status model.AppStatus, reason string) {
 	f.t.Helper()
 	if a := f.Seen(ctx).App("web"); a.Status != status || !strings.Contains(a.StatusReason, reason) {
 		f.t.Fatalf("web is %s: %s; want %s: %s", a.Status, a.StatusReason, status, reason)
 	}
 }
 
-func (f *farm) runs(in muster.DeployAppInput) {
+func (f *farm) runs(in model.DeployAppInput) {
 	f.t.Helper()
 	f.deployApp(in)
 	f.pass(30 * time.Second)
-	f.is(muster.AppRunning, "")
+	f.is(model.AppRunning, "")
 }
 
 func TestLoss_AReplicaMovesAfterAMinute(t *testing.T) {
@@ -79,10 +79,10 @@ func TestLoss_WithoutRoomTheReplicaWaitsForItsNode(t *testing.T) {
 		old := f.first()
 		f.silent[f.nodeOf(old).UID] = true
 		f.pass(2 * time.Minute)
-		f.is(muster.AppDegraded, "web-1 waits for room")
+		f.is(model.AppDegraded, "web-1 waits for room")
 		clear(f.silent)
 		f.pass(10 * time.Second)
-		f.is(muster.AppRunning, "")
+		f.is(model.AppRunning, "")
 		same(t, "the replica", old.ID, f.first().ID)
 	})
 }
@@ -108,12 +108,12 @@ func TestLoss_OnePerNode(t *testing.T) {
 		in := webApp(2)
 		in.OnePerNode = new(true)
 		f.runs(in)
-		f.runs(muster.DeployAppInput{Env: muster.Map{"A": "a replacement may share the node"}})
-		if _, _, err := f.ScaleApp(ctx, muster.ScaleAppInput{ID: "web", Replicas: 3}); err != nil {
+		f.runs(model.DeployAppInput{Env: model.Map{"A": "a replacement may share the node"}})
+		if _, _, err := f.ScaleApp(ctx, model.ScaleAppInput{ID: "web", Replicas: 3}); err != nil {
 			t.Fatal(err)
 		}
 		f.pass(5 * time.Second)
-		f.is(muster.AppDegraded, "n1: it has web-1, and the app allows one per node")
+		f.is(model.AppDegraded, "n1: it has web-1, and the app allows one per node")
 		f.add(4096)
 		f.pass(5 * time.Second)
 		same(t, "the places", []string{"web-1 n1", "web-2 n2", "web-3 n3"}, f.places())
@@ -131,10 +131,10 @@ func TestLoss_AnExclusiveReplicaOfARemovedNodeKeepsItsLease(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.pass(55 * time.Second)
-		f.is(muster.AppDegraded, "its lease has to expire")
+		f.is(model.AppDegraded, "its lease has to expire")
 		same(t, "the places", nil, f.places())
 		f.pass(7 * time.Second)
-		f.is(muster.AppRunning, "")
+		f.is(model.AppRunning, "")
 	})
 }
 
@@ -153,7 +153,7 @@ func TestLoss_ALeaseOutlastsAJumpOfTheClock(t *testing.T) {
 		f.pass(45 * time.Second)
 		same(t, "the places", nil, f.places())
 		f.pass(15 * time.Second)
-		f.is(muster.AppRunning, "")
+		f.is(model.AppRunning, "")
 	})
 }
 
@@ -166,12 +166,12 @@ func TestDrain_PlanAndRemoval(t *testing.T) {
 			t.Fatalf("the plan is %+v: %v", moves, err)
 		}
 		_, _, err = f.RetireNode(ctx, "n1")
-		wantCode(t, err, muster.Conflict)
-		if _, _, err := f.DrainNode(ctx, muster.DrainNodeInput{ID: "n1"}); err != nil {
+		wantCode(t, err, model.Conflict)
+		if _, _, err := f.DrainNode(ctx, model.DrainNodeInput{ID: "n1"}); err != nil {
 			t.Fatal(err)
 		}
 		f.pass(time.Minute)
-		f.is(muster.AppRunning, "web-2 waits for room")
+		f.is(model.AppRunning, "web-2 waits for room")
 		same(t, "the places", []string{"web-1 n2", "web-2 n1"}, f.places())
 
 		f.add(256)

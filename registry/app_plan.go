@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // PlanApp returns what DeployApp would do. It runs the deployment and the placement of each replica on a copy of the
 // state. Its only effect is to pull an image that the cluster lacks. An upload does not have to exist yet.
-func (r *Registry) PlanApp(ctx context.Context, in muster.DeployAppInput) (*muster.AppPlan, error) {
+func (r *Registry) PlanApp(ctx context.Context, in model.DeployAppInput) (*model.AppPlan, error) {
 	if err := r.checkDeployment(ctx, &in); err != nil {
 		return nil, err
 	}
@@ -20,9 +20,9 @@ func (r *Registry) PlanApp(ctx context.Context, in muster.DeployAppInput) (*must
 	if err := r.provideFiles(ctx, &files); err != nil {
 		return nil, err
 	}
-	plan := &muster.AppPlan{Changes: []muster.FieldChange{}, Placements: []muster.Placement{}}
+	plan := &model.AppPlan{Changes: []model.FieldChange{}, Placements: []model.Placement{}}
 	err := r.commits.Try(func(v View, w *Writes) error {
-		before := v.AppAt(muster.AppPath(in.Project, in.Name))
+		before := v.AppAt(model.AppPath(in.Project, in.Name))
 		d, err := r.deployApp(v, w, &in, "")
 		if err != nil {
 			return err
@@ -43,8 +43,8 @@ func (r *Registry) PlanApp(ctx context.Context, in muster.DeployAppInput) (*must
 
 // planReplicas replaces the replicas in the order of a rollout, as if each new one became ready and each old one ended
 // at once.
-func (r *Registry) planReplicas(v View, w *Writes, d *Deployment, plan *muster.AppPlan) {
-	a, have := d.App, map[int][]*muster.Service{}
+func (r *Registry) planReplicas(v View, w *Writes, d *Deployment, plan *model.AppPlan) {
+	a, have := d.App, map[int][]*model.Service{}
 	highest := a.Replicas
 	for s := range v.ReplicasOf(a.ID) {
 		if n := s.Replica.Number; n > 0 && !s.Gone() {
@@ -52,29 +52,29 @@ func (r *Registry) planReplicas(v View, w *Writes, d *Deployment, plan *muster.A
 		}
 	}
 	placer := r.newPlacer(v, a)
-	plan.Placements = make([]muster.Placement, highest)
+	plan.Placements = make([]model.Placement, highest)
 	var missing, outdated []int
 	for number := highest; number > 0; number-- {
 		p := &plan.Placements[number-1]
-		*p = muster.Placement{Replica: muster.ReplicaName(a.Name, number), Action: muster.StartReplica}
+		*p = model.Placement{Replica: model.ReplicaName(a.Name, number), Action: model.StartReplica}
 		for _, s := range have[number] {
 			switch n := v.NodeByUID(v.AnyInstance(s.InstanceID).NodeUID); {
-			case s.Desired != muster.WantRunning || n == nil:
+			case s.Desired != model.WantRunning || n == nil:
 			case number > a.Replicas:
-				p.Action, p.Node = muster.RemoveReplica, n.ID
+				p.Action, p.Node = model.RemoveReplica, n.ID
 			case s.Replica.Release == d.Release.Number:
-				p.Action, p.Node = muster.KeepReplica, n.ID
-			case p.Action != muster.KeepReplica:
-				p.Action = muster.ReplaceReplica
+				p.Action, p.Node = model.KeepReplica, n.ID
+			case p.Action != model.KeepReplica:
+				p.Action = model.ReplaceReplica
 			}
 		}
 		switch {
 		case number > a.Replicas:
-			p.Action = muster.RemoveReplica
+			p.Action = model.RemoveReplica
 			r.pretendEnded(w, have[number])
-		case p.Action == muster.StartReplica:
+		case p.Action == model.StartReplica:
 			missing = append([]int{number}, missing...)
-		case p.Action == muster.ReplaceReplica:
+		case p.Action == model.ReplaceReplica:
 			outdated = append([]int{number}, outdated...)
 		}
 	}
@@ -84,8 +84,8 @@ func (r *Registry) planReplicas(v View, w *Writes, d *Deployment, plan *muster.A
 }
 
 // plan starts a replica in place of old ones, and records the outcome in out.
-func (p *placer) plan(w *Writes, release *muster.Release, number int, old []*muster.Service, out *muster.Placement) {
-	r, replaces, settings := p.r, out.Action == muster.ReplaceReplica, p.app.Rollout
+func (p *placer) plan(w *Writes, release *model.Release, number int, old []*model.Service, out *model.Placement) {
+	r, replaces, settings := p.r, out.Action == model.ReplaceReplica, p.app.Rollout
 	start := func(v View, w *Writes) error {
 		n, refusal := p.start(v, w, release, number)
 		if out.Reason = strings.TrimPrefix(refusal, notRoom); n == nil {
@@ -100,22 +100,22 @@ func (p *placer) plan(w *Writes, release *muster.Release, number int, old []*mus
 			return nil
 		}
 		if replaces {
-			runs := slices.IndexFunc(old, func(s *muster.Service) bool { return s.Desired == muster.WantRunning })
+			runs := slices.IndexFunc(old, func(s *model.Service) bool { return s.Desired == model.WantRunning })
 			if refusal := p.refuseInstead(v, release, old[runs]); refusal != "" {
-				out.Action, out.Reason = muster.WaitForRoom, refusal
+				out.Action, out.Reason = model.WaitForRoom, refusal
 				return nil
 			}
 			if settings.Unavailable == 0 {
-				out.Action, out.Reason = muster.WaitForRoom, out.Reason+stopFirstAdvice(p.app)
+				out.Action, out.Reason = model.WaitForRoom, out.Reason+stopFirstAdvice(p.app)
 				return nil
 			}
-			out.Action = muster.RestartReplica
+			out.Action = model.RestartReplica
 		}
 		r.pretendEnded(w, old)
 		w.Then(func(v View, w *Writes) error {
 			err := start(v, w)
 			if err != nil {
-				out.Action = muster.WaitForRoom
+				out.Action = model.WaitForRoom
 			}
 			return err
 		})
@@ -124,7 +124,7 @@ func (p *placer) plan(w *Writes, release *muster.Release, number int, old []*mus
 }
 
 // pretendEnded terminates the instances of services as if their nodes had confirmed it.
-func (r *Registry) pretendEnded(w *Writes, services []*muster.Service) {
+func (r *Registry) pretendEnded(w *Writes, services []*model.Service) {
 	w.Then(func(v View, w *Writes) error {
 		for _, s := range services {
 			next := v.AnyInstance(s.InstanceID).Clone()

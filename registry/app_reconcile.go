@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
 )
 
@@ -17,13 +17,13 @@ import (
 // was killed continues where it was. It is used by a single goroutine.
 type appReconciler struct {
 	changes recentChanges
-	full    time.Time             // when all apps were last examined
-	waiting map[muster.AppID]bool // apps that are not as they should be
+	full    time.Time            // when all apps were last examined
+	waiting map[model.AppID]bool // apps that are not as they should be
 }
 
 // reconcileApps takes the steps of all apps until ctx ends.
 func (r *Registry) reconcileApps(ctx context.Context) error {
-	g := &appReconciler{waiting: map[muster.AppID]bool{}}
+	g := &appReconciler{waiting: map[model.AppID]bool{}}
 	for {
 		changed := r.Hub.Changed() // requested before reading the state, so that no change is missed
 		began, next := time.Now(), fullEvery
@@ -48,14 +48,14 @@ func (r *Registry) reconcileApps(ctx context.Context) error {
 }
 
 // due returns the apps to examine after some changes. known is false if there may be more changes.
-func (g *appReconciler) due(v View, changes []*muster.Change, known bool) []muster.AppID {
+func (g *appReconciler) due(v View, changes []*model.Change, known bool) []model.AppID {
 	ids := maps.Clone(g.waiting)
-	add := func(s *muster.Service) {
+	add := func(s *model.Service) {
 		if s != nil && s.Replica != nil {
 			ids[s.Replica.AppID] = true
 		}
 	}
-	addInstance := func(i *muster.Instance) {
+	addInstance := func(i *model.Instance) {
 		for _, s := range v.ServicesOf(i.ID) {
 			add(s)
 		}
@@ -89,7 +89,7 @@ func (g *appReconciler) due(v View, changes []*muster.Change, known bool) []must
 
 // reconcileApp commits the steps that an app can take now. It reports whether the app is as it should be, and otherwise
 // when to examine it again at the latest.
-func (r *Registry) reconcileApp(ctx context.Context, id muster.AppID) (wait time.Duration, settled bool) {
+func (r *Registry) reconcileApp(ctx context.Context, id model.AppID) (wait time.Duration, settled bool) {
 	const mostSteps = 16 // then other apps have their turn
 	for range mostSteps {
 		v := r.View()
@@ -102,8 +102,8 @@ func (r *Registry) reconcileApp(ctx context.Context, id muster.AppID) (wait time
 		kind := r.stepApp(v, trial, o, "")
 		if trial.Empty() {
 			wait = min(recheckEvery, cmp.Or(o.due, recheckEvery))
-			ended := a.Status == muster.AppStopped || a.Status == muster.AppFailed
-			return wait, o.due == 0 && !o.moves() && (a.Status == muster.AppRunning || ended)
+			ended := a.Status == model.AppStopped || a.Status == model.AppFailed
+			return wait, o.due == 0 && !o.moves() && (a.Status == model.AppRunning || ended)
 		}
 		if kind == rollout.Fail {
 			output = r.lastWords(ctx, o)
@@ -131,7 +131,7 @@ func (r *Registry) reconcileApp(ctx context.Context, id muster.AppID) (wait time
 	return 0, false
 }
 
-var errOutdated = muster.Errorf(muster.Conflict, "the app has changed")
+var errOutdated = model.Errorf(model.Conflict, "the app has changed")
 
 // The limits of the output that a failed release retains.
 const (
@@ -148,15 +148,15 @@ func (r *Registry) lastWords(ctx context.Context, o *observedApp) string {
 	return r.lastWordsOf(ctx, s)
 }
 
-func (r *Registry) lastWordsOf(ctx context.Context, s *muster.Service) string {
+func (r *Registry) lastWordsOf(ctx context.Context, s *model.Service) string {
 	var checks, log strings.Builder
 	for _, c := range r.outputs.failed(s.ID) {
-		fmt.Fprintf(&checks, "check %s: %s\n", c.Name, muster.Printable(hideValues(c.Output, s.Env), 300))
+		fmt.Fprintf(&checks, "check %s: %s\n", c.Name, model.Printable(hideValues(c.Output, s.Env), 300))
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastWordsTime)
 	defer cancel()
-	reader := &logReader{in: muster.InstanceLogsInput{ID: s.InstanceID, Tail: new(lastLines)}, service: s.ID}
-	reader.yield = func(p *muster.LogPiece) error {
+	reader := &logReader{in: model.InstanceLogsInput{ID: s.InstanceID, Tail: new(lastLines)}, service: s.ID}
+	reader.yield = func(p *model.LogPiece) error {
 		log.WriteString(p.Text)
 		return nil
 	}
@@ -167,5 +167,5 @@ func (r *Registry) lastWordsOf(ctx context.Context, s *muster.Service) string {
 	if log.Len() > 0 {
 		fmt.Fprintf(&checks, "last lines of %s:\n", s.Name)
 	}
-	return checks.String() + muster.Storable(hideValues(log.String(), s.Env), muster.MaxOutputBytes)
+	return checks.String() + model.Storable(hideValues(log.String(), s.Env), model.MaxOutputBytes)
 }

@@ -6,40 +6,48 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
+)
+
+// A tag is hashed with the input, so that a rollback is not taken for the retry of a restart. Stored hashes depend on
+// these texts.
+const (
+	rollbackTag = "muster.RollbackAppInput"
+	restartTag  = "muster.RestartAppInput"
 )
 
 // RollbackApp rolls an earlier release out again, without its beforeDeploy. During a rollout it returns to the current
 // release by default, otherwise to the previous one.
-func (r *Registry) RollbackApp(ctx context.Context, in muster.RollbackAppInput) (*Deployment, error) {
+func (r *Registry) RollbackApp(ctx context.Context, in model.RollbackAppInput) (*Deployment, error) {
 	var noUpload error
 	if a := r.Seen(ctx).App(in.ID); a != nil {
 		if release := r.View().Release(a.ID, rollbackTarget(a, in.Release)); release != nil {
 			noUpload = r.retainUpload(release.Spec.DeployURL)
 		}
 	}
-	return r.redeploy(ctx, in.ID, in.RequestID, in, func(v View, w *Writes, a *muster.App) (*muster.Release, error) {
+	input := []any{rollbackTag, in}
+	return r.redeploy(ctx, in.ID, in.RequestID, input, func(v View, w *Writes, a *model.App) (*model.Release, error) {
 		number := rollbackTarget(a, in.Release)
 		release := v.Release(a.ID, number)
 		latest := v.Release(a.ID, a.LatestRelease)
 		switch {
 		case number == 0:
-			return nil, muster.Errorf(muster.Conflict, "%s has no earlier release that ran: see its history", a.Name)
+			return nil, model.Errorf(model.Conflict, "%s has no earlier release that ran: see its history", a.Name)
 		case release == nil:
-			return nil, &muster.Error{Code: muster.NotFound, Field: "release", Message: fmt.Sprintf(
+			return nil, &model.Error{Code: model.NotFound, Field: "release", Message: fmt.Sprintf(
 				"%s has no release %d: see its history, which retains the last %d",
-				a.Name, number, muster.KeptReleases)}
+				a.Name, number, model.KeptReleases)}
 		case number == a.TargetRelease:
 			return release, nil
-		case in.Release == 0 && !a.RollsOut() && latest.Status != muster.ReleaseCurrent &&
-			latest.Status != muster.ReleaseReplaced:
-			return nil, muster.Errorf(muster.Conflict, "release %d did not complete, and %s is back on release "+
+		case in.Release == 0 && !a.RollsOut() && latest.Status != model.ReleaseCurrent &&
+			latest.Status != model.ReleaseReplaced:
+			return nil, model.Errorf(model.Conflict, "release %d did not complete, and %s is back on release "+
 				"%d: to go further back, name release %d", latest.Number, a.Name, a.CurrentRelease, number)
 		case !release.Prepared:
-			return nil, muster.Errorf(muster.Conflict,
+			return nil, model.Errorf(model.Conflict,
 				"the beforeDeploy of release %d has never succeeded: deploy its settings again", number)
 		case noUpload != nil:
-			return nil, muster.Errorf(muster.Conflict,
+			return nil, model.Errorf(model.Conflict,
 				"the uploaded files of release %d are no longer on the server: deploy them again", number)
 		}
 		if err := imageGone(v, release); err != nil {
@@ -47,13 +55,13 @@ func (r *Registry) RollbackApp(ctx context.Context, in muster.RollbackAppInput) 
 		}
 		release = release.Clone()
 		r.aim(v, w, a, release, fmt.Sprintf("a rollback to release %d was requested", number))
-		a.Desired = muster.WantRunning
+		a.Desired = model.WantRunning
 		r.order(w, a, fmt.Sprintf("rolling back to release %d", number))
 		return release, nil
 	})
 }
 
-func rollbackTarget(a *muster.App, requested int) int {
+func rollbackTarget(a *model.App, requested int) int {
 	if a.RollsOut() {
 		return cmp.Or(requested, a.CurrentRelease)
 	}
@@ -61,7 +69,7 @@ func rollbackTarget(a *muster.App, requested int) int {
 }
 
 // imageGone returns an error if the cluster no longer has the image of a release.
-func imageGone(v View, release *muster.Release) error {
+func imageGone(v View, release *model.Release) error {
 	name, digest := release.Spec.Image, release.ImageDigest
 	if digest == "" && isLocalImage(v, name) || imageDigests(v)[digest] {
 		return nil
@@ -70,24 +78,25 @@ func imageGone(v View, release *muster.Release) error {
 	if release.OCI != nil && release.OCI.Reference != "" {
 		remedy = "run muster image pull " + release.OCI.Reference + "@" + digest
 	}
-	return muster.Errorf(muster.Conflict,
+	return model.Errorf(model.Conflict,
 		"the image %s of release %d is no longer in the cluster: %s, or deploy another",
 		imageText(release), release.Number, remedy)
 }
 
 // RestartApp replaces all replicas, by the rollout of a copy of the target release.
-func (r *Registry) RestartApp(ctx context.Context, in muster.RestartAppInput) (*Deployment, error) {
-	return r.redeploy(ctx, in.ID, in.RequestID, in, func(v View, w *Writes, a *muster.App) (*muster.Release, error) {
+func (r *Registry) RestartApp(ctx context.Context, in model.RestartAppInput) (*Deployment, error) {
+	input := []any{restartTag, in}
+	return r.redeploy(ctx, in.ID, in.RequestID, input, func(v View, w *Writes, a *model.App) (*model.Release, error) {
 		if a.TargetRelease == 0 {
 			return nil, noRelease(a)
 		}
 		if a.RollsOut() {
-			return nil, muster.Errorf(muster.Conflict,
+			return nil, model.Errorf(model.Conflict,
 				"release %d of %s is being rolled out: wait for that, or roll it back", a.TargetRelease, a.Name)
 		}
 		release := v.Release(a.ID, a.TargetRelease).Clone()
-		release.RestartOf, a.Desired = release.Number, muster.WantRunning
-		r.addRelease(v, w, a, release, muster.PrincipalOf(ctx).Actor().Name)
+		release.RestartOf, a.Desired = release.Number, model.WantRunning
+		r.addRelease(v, w, a, release, model.PrincipalOf(ctx).Actor().Name)
 		r.order(w, a, fmt.Sprintf("restarting as release %d", release.Number))
 		return release, nil
 	})
@@ -95,15 +104,14 @@ func (r *Registry) RestartApp(ctx context.Context, in muster.RestartAppInput) (*
 
 // redeploy runs a mutation that aims a copy of an existing app at a release.
 func (r *Registry) redeploy(
-	ctx context.Context, id muster.AppID, requestID string, input any,
-	aim func(View, *Writes, *muster.App) (*muster.Release, error),
+	ctx context.Context, id model.AppID, requestID string, input any,
+	aim func(View, *Writes, *model.App) (*model.Release, error),
 ) (*Deployment, error) {
-	err := cmp.Or(wholeCluster(ctx), muster.CheckText("requestId", requestID, muster.MaxRequestIDBytes))
+	err := cmp.Or(wholeCluster(ctx), model.CheckText("requestId", requestID, model.MaxRequestIDBytes))
 	if err != nil {
 		return nil, err
 	}
-	// The type is part of the input, so that a rollback is not taken for the repetition of a restart.
-	request := r.newOnce(muster.PrincipalOf(ctx), requestID, []any{fmt.Sprintf("%T", input), input})
+	request := r.newOnce(model.PrincipalOf(ctx), requestID, input)
 	return r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
 		before, err := changeableApp(v, id)
 		if err != nil {
@@ -123,8 +131,8 @@ func (r *Registry) redeploy(
 }
 
 // pinnedReleases walks the releases whose images and uploads the server retains.
-func pinnedReleases(v View) iter.Seq[*muster.Release] {
-	return func(yield func(*muster.Release) bool) {
+func pinnedReleases(v View) iter.Seq[*model.Release] {
+	return func(yield func(*model.Release) bool) {
 		for a := range v.Apps() {
 			for _, number := range a.PinnedReleases() {
 				if release := v.Release(a.ID, number); release != nil && !yield(release) {

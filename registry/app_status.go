@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
 )
 
 // updateApp writes the status of an app that has no step to take, or deletes it when its removal is complete.
 func (r *Registry) updateApp(v View, w *Writes, o *observedApp) {
-	if o.app.Desired == muster.WantTerminated && len(o.state.Have) == 0 {
+	if o.app.Desired == model.WantTerminated && len(o.state.Have) == 0 {
 		for _, release := range v.Releases(o.app.ID) {
 			w.ForgetRelease(release, "its app was removed")
 		}
@@ -34,46 +34,46 @@ func (r *Registry) updateApp(v View, w *Writes, o *observedApp) {
 	updated := len(fresh)
 	a.ReadyReplicas, a.UpdatedReplicas, a.WaitingReplicas = len(ready), updated, len(o.refusals)
 	a.Status, a.StatusReason = o.status(v, updated)
-	if a.Status == muster.AppRunning {
+	if a.Status == model.AppRunning {
 		a.Rollout = a.Requested.For(o.target) // failRollout may have changed it
 	}
 	latest := v.Release(a.ID, a.LatestRelease)
-	if latest.Status == muster.ReleaseFailed && a.Status == muster.AppRunning && !a.RollsOut() {
+	if latest.Status == model.ReleaseFailed && a.Status == model.AppRunning && !a.RollsOut() {
 		a.StatusReason = fmt.Sprintf("release %d has failed, and release %d runs", latest.Number, a.TargetRelease)
 	}
-	a.StatusReason = muster.Printable(a.StatusReason, muster.MaxReasonBytes)
+	a.StatusReason = model.Printable(a.StatusReason, model.MaxReasonBytes)
 	if !reflect.DeepEqual(a, o.app) {
 		w.App(a, cmp.Or(a.StatusReason, "all of its replicas are ready"))
 	}
 }
 
 // status returns the status of the app and its reason. updated counts the ready replicas of the target.
-func (o *observedApp) status(v View, updated int) (muster.AppStatus, string) {
+func (o *observedApp) status(v View, updated int) (model.AppStatus, string) {
 	a, awaited := o.app, o.awaited(v)
 	moves := slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return o.inTransit(r) })
 	switch {
-	case a.Desired == muster.WantTerminated:
-		return muster.AppRemoving, awaited
-	case a.Desired == muster.WantStopped && len(o.state.Have) > 0:
-		return muster.AppStopping, awaited
-	case a.Desired == muster.WantStopped:
-		return muster.AppStopped, ""
+	case a.Desired == model.WantTerminated:
+		return model.AppRemoving, awaited
+	case a.Desired == model.WantStopped && len(o.state.Have) > 0:
+		return model.AppStopping, awaited
+	case a.Desired == model.WantStopped:
+		return model.AppStopped, ""
 	case a.TargetRelease == 0:
 		latest := v.Release(a.ID, a.LatestRelease)
-		return muster.AppFailed, fmt.Sprintf("release %d has failed: %s", latest.Number, latest.StatusReason)
+		return model.AppFailed, fmt.Sprintf("release %d has failed: %s", latest.Number, latest.StatusReason)
 	case a.Paused:
-		return muster.AppPaused, fmt.Sprintf("the rollout of release %d is paused with %d of %d replicas updated",
+		return model.AppPaused, fmt.Sprintf("the rollout of release %d is paused with %d of %d replicas updated",
 			a.TargetRelease, updated, a.Replicas)
 	case a.RollsOut() && a.Replicas == 0 && !moves:
-		return muster.AppRunning, fmt.Sprintf("release %d is rolled out when the app has replicas", a.TargetRelease)
+		return model.AppRunning, fmt.Sprintf("release %d is rolled out when the app has replicas", a.TargetRelease)
 	case a.RollsOut(), moves, isRecovering(v, a):
-		return muster.AppDeploying, awaited
+		return model.AppDeploying, awaited
 	case updated < a.Replicas:
-		return muster.AppDegraded, awaited
+		return model.AppDegraded, awaited
 	case o.moves(): // a drain waits for room
-		return muster.AppRunning, awaited
+		return model.AppRunning, awaited
 	}
-	return muster.AppRunning, ""
+	return model.AppRunning, ""
 }
 
 // moves reports whether a replica is to be replaced on another node.
@@ -87,13 +87,13 @@ func (o *observedApp) inTransit(r rollout.Replica) bool {
 	if r.Unreachable || r.Ending {
 		return !r.Unreachable
 	}
-	publishing := r.Serving && !r.Ready && s.Health == muster.HealthOK && s.Status == muster.ServiceRunning
-	return !r.Failed && s.Desired == muster.WantRunning && (!r.Serving && s.Health != muster.HealthBad || publishing)
+	publishing := r.Serving && !r.Ready && s.Health == model.HealthOK && s.Status == model.ServiceRunning
+	return !r.Failed && s.Desired == model.WantRunning && (!r.Serving && s.Health != model.HealthBad || publishing)
 }
 
 // pending returns the first replica that should become ready and is not, or nil. Those of the target come first.
-func (o *observedApp) pending() *muster.Service {
-	var other *muster.Service
+func (o *observedApp) pending() *model.Service {
+	var other *model.Service
 	for _, r := range o.state.Have {
 		switch {
 		case r.Ending || r.Ready || r.Move && r.Unreachable:
@@ -108,7 +108,7 @@ func (o *observedApp) pending() *muster.Service {
 
 // awaited returns what the app waits for, or "".
 func (o *observedApp) awaited(v View) string {
-	describe := func(s *muster.Service, what string) string {
+	describe := func(s *model.Service, what string) string {
 		return fmt.Sprintf("%s of release %d on %s: %s", s.Name, s.Replica.Release, nodeName(v, s), what)
 	}
 	pending := o.pending()
@@ -140,11 +140,11 @@ func (o *observedApp) awaited(v View) string {
 // noRoom returns why replicas cannot be started.
 func (o *observedApp) noRoom() string {
 	numbers := slices.Sorted(maps.Keys(o.refusals))
-	subject := muster.ReplicaName(o.app.Name, numbers[0]) + " waits"
+	subject := model.ReplicaName(o.app.Name, numbers[0]) + " waits"
 	if len(numbers) > 1 {
 		subject = fmt.Sprintf("%d replicas wait", len(numbers))
 	}
-	text := fmt.Sprintf("%s for room: %s", subject, muster.Printable(o.refusals[numbers[0]], muster.MaxReasonBytes-200))
+	text := fmt.Sprintf("%s for room: %s", subject, model.Printable(o.refusals[numbers[0]], model.MaxReasonBytes-200))
 	if reason, ok := strings.CutPrefix(o.refusals[numbers[0]], notRoom); ok {
 		text = subject + ": " + reason
 	}
@@ -155,20 +155,20 @@ func (o *observedApp) noRoom() string {
 }
 
 // notReady returns why a replica is not ready.
-func notReady(v View, s *muster.Service) string {
+func notReady(v View, s *model.Service) string {
 	i := v.AnyInstance(s.InstanceID)
 	switch h, n := health(v, s), v.NodeByUID(i.NodeUID); {
-	case n != nil && n.Status != muster.Healthy:
+	case n != nil && n.Status != model.Healthy:
 		return "its node is " + string(n.Status) + afterLoss(v, s)
-	case i.Status == muster.Provisioning, s.Status == muster.ServiceDeploying && s.StatusReason == "":
+	case i.Status == model.Provisioning, s.Status == model.ServiceDeploying && s.StatusReason == "":
 		return "it is starting"
-	case i.Status != muster.Running:
+	case i.Status != model.Running:
 		return fmt.Sprintf("its instance is %s: %s", i.Status, i.StatusReason)
 	case s.Replica.Number == 0:
 		return "its command runs"
-	case h.Health == muster.HealthUnknown && s.Status == muster.ServiceRunning:
+	case h.Health == model.HealthUnknown && s.Status == model.ServiceRunning:
 		return "its checks have not passed yet"
-	case h.Health != muster.HealthOK && h.Reason != "":
+	case h.Health != model.HealthOK && h.Reason != "":
 		return h.Reason
 	}
 	if _, err := firstEntry(v, s); err != nil {
@@ -178,7 +178,7 @@ func notReady(v View, s *muster.Service) string {
 }
 
 // afterLoss continues the reason of a replica on a silent node with what happens next.
-func afterLoss(v View, s *muster.Service) string {
+func afterLoss(v View, s *model.Service) string {
 	a, release := v.App(s.Replica.AppID), v.Release(s.Replica.AppID, s.Replica.Release)
 	switch {
 	case s.Replica.Number == 0:
@@ -187,14 +187,14 @@ func afterLoss(v View, s *muster.Service) string {
 		return fmt.Sprintf(", and the app may run only there. To move it, run muster deploy %s --reset node, and "+
 			"muster app recover %[1]s", pathOf(a))
 	case release.Tied():
-		return ", and has its data. Wait for the node, or run muster app recover " + muster.AppPath(a.Project, a.Name)
-	case v.Holds(muster.Brake):
+		return ", and has its data. Wait for the node, or run muster app recover " + model.AppPath(a.Project, a.Name)
+	case v.Holds(model.Brake):
 		return ", and no replica moves while the brake holds"
 	}
 	return "; it is replaced unless the node returns soon"
 }
 
-func firstEntry(v View, s *muster.Service) (*muster.Registration, error) {
+func firstEntry(v View, s *model.Service) (*model.Registration, error) {
 	if len(s.RegisterWhenStable) == 0 {
 		return nil, nil
 	}

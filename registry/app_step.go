@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -85,7 +85,7 @@ func (r *Registry) startReplicas(v View, w *Writes, o *observedApp, steps []roll
 }
 
 // predecessor returns the replica that a new one with this number would replace, or nil.
-func (o *observedApp) predecessor(number int) *muster.Service {
+func (o *observedApp) predecessor(number int) *model.Service {
 	for _, r := range o.state.Have {
 		if r.Number == number && number > 0 && !r.Ending && !r.Move {
 			return o.services[r.ID]
@@ -119,7 +119,7 @@ func (r *Registry) retireReplicas(v View, w *Writes, o *observedApp, steps []rol
 	return some
 }
 
-func prepare(w *Writes, release *muster.Release) {
+func prepare(w *Writes, release *model.Release) {
 	next := release.Clone()
 	next.Prepared = true
 	w.Release(next, "its beforeDeploy has succeeded")
@@ -141,20 +141,20 @@ func admit(w *Writes, o *observedApp, steps []rollout.Step) {
 	}
 }
 
-func retiredBecause(v View, o *observedApp, s *muster.Service) string {
+func retiredBecause(v View, o *observedApp, s *model.Service) string {
 	i := v.AnyInstance(s.InstanceID)
 	n := v.NodeByUID(i.NodeUID)
 	_, ended := endOf(s, i)
 	switch a := o.app; {
-	case a.Desired == muster.WantTerminated:
+	case a.Desired == model.WantTerminated:
 		return "its app is being removed"
-	case a.Desired == muster.WantStopped:
+	case a.Desired == model.WantStopped:
 		return "its app is being stopped"
 	case s.Replica.Number == 0:
 		return "its command is no longer needed"
 	case s.Replica.Number > a.Replicas:
 		return "its app was scaled down"
-	case n == nil || n.Status != muster.Healthy:
+	case n == nil || n.Status != model.Healthy:
 		return "its node is lost, and its app replaces it"
 	case n.Drain != nil && !ended:
 		return "its node is drained, and its app replaces it"
@@ -167,17 +167,17 @@ func retiredBecause(v View, o *observedApp, s *muster.Service) string {
 }
 
 // completeRollout makes the target the current release of a, and returns the reason of that change.
-func completeRollout(v View, w *Writes, a *muster.App, target *muster.Release) string {
+func completeRollout(v View, w *Writes, a *model.App, target *model.Release) string {
 	if old := v.Release(a.ID, a.CurrentRelease); old != nil {
 		old = old.Clone()
-		old.Status, old.StatusReason = muster.ReleaseReplaced, fmt.Sprintf("replaced by release %d", target.Number)
+		old.Status, old.StatusReason = model.ReleaseReplaced, fmt.Sprintf("replaced by release %d", target.Number)
 		w.Release(old, old.StatusReason)
 		if target.RestartOf != old.Number { // a rollback after a restart should undo the last deployment
 			a.PreviousRelease = old.Number
 		}
 	}
 	next := target.Clone()
-	next.Status = muster.ReleaseCurrent
+	next.Status = model.ReleaseCurrent
 	w.Release(next, "its rollout has completed")
 	a.CurrentRelease, a.Paused = target.Number, false
 	return fmt.Sprintf("the rollout of release %d has completed", target.Number)
@@ -187,7 +187,7 @@ func completeRollout(v View, w *Writes, a *muster.App, target *muster.Release) s
 // failed; empty: the deadline has passed.
 func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 	a, failed := o.app.Clone(), o.target.Clone()
-	failed.Status, failed.Output = muster.ReleaseFailed, output
+	failed.Status, failed.Output = model.ReleaseFailed, output
 	if s := o.services[culprit]; s == nil {
 		failed.StatusReason = fmt.Sprintf("no progress within the deadline of %s: %s", a.Rollout.Deadline, o.awaited(v))
 		failed.StatusReason = strings.Replace(failed.StatusReason, stopFirstAdvice(a),
@@ -195,7 +195,7 @@ func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 	} else {
 		failed.StatusReason = fmt.Sprintf("%s on %s: %s", s.Name, nodeName(v, s), o.failures[culprit])
 	}
-	failed.StatusReason = muster.Printable(failed.StatusReason, muster.MaxReasonBytes)
+	failed.StatusReason = model.Printable(failed.StatusReason, model.MaxReasonBytes)
 	w.Release(failed, failed.StatusReason)
 	a.TargetRelease, a.Paused, a.UpdatedReplicas = a.CurrentRelease, false, a.ReadyReplicas-a.UpdatedReplicas
 	if current := v.Release(a.ID, a.CurrentRelease); current != nil {
@@ -204,6 +204,6 @@ func failRollout(v View, w *Writes, o *observedApp, culprit, output string) {
 			a.Rollout.Unavailable = max(a.Rollout.Unavailable, 1) // there may be no room for both
 		}
 	}
-	a.Status, a.StatusReason = muster.AppDeploying, fmt.Sprintf("release %d has failed", failed.Number)
+	a.Status, a.StatusReason = model.AppDeploying, fmt.Sprintf("release %d has failed", failed.Number)
 	w.App(a, a.StatusReason)
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/watch"
 )
@@ -20,19 +20,19 @@ type farm struct {
 	*world
 	ahead    atomic.Int64 // of the wall clock, in nanoseconds
 	t        testing.TB
-	nodes    []*muster.Node
+	nodes    []*model.Node
 	sequence int64
-	silent   map[muster.NodeUID]bool
+	silent   map[model.NodeUID]bool
 	disks    disks
 }
 
 // newFarm joins one node for each amount of memory.
 func newFarm(t testing.TB, memory ...int) *farm {
-	f := &farm{t: t, silent: map[muster.NodeUID]bool{}}
+	f := &farm{t: t, silent: map[model.NodeUID]bool{}}
 	now := func() time.Time { return time.Now().Add(time.Duration(f.ahead.Load())) }
 	f.world = open(t, setup{opts: registry.Options{Now: now}})
 	f.disks = disks{
-		volumes: map[muster.NodeUID]map[string]string{}, backups: map[string][]muster.VolumeBackup{}, content: map[string]string{},
+		volumes: map[model.NodeUID]map[string]string{}, backups: map[string][]model.VolumeBackup{}, content: map[string]string{},
 	}
 	for _, mb := range memory {
 		f.add(mb)
@@ -42,7 +42,7 @@ func newFarm(t testing.TB, memory ...int) *farm {
 
 func (f *farm) add(memory int) {
 	in := nodeInput(fmt.Sprint("n", len(f.nodes)+1), 64, memory)
-	in.Features = append(muster.Features(), muster.FeatureRestic)
+	in.Features = append(model.Features(), model.FeatureRestic)
 	out, err := f.RegisterNode(ctx, in)
 	if err != nil {
 		f.t.Fatal(err)
@@ -60,24 +60,24 @@ func (f *farm) reportAll() {
 		if err != nil {
 			f.t.Fatal(err)
 		}
-		in := muster.ReportInstancesInput{
+		in := model.ReportInstancesInput{
 			UID: n.UID, Incarnation: n.Incarnation, Sequence: f.sequence, Epoch: wanted.Epoch, AppliedRevision: wanted.DesiredRevision,
 		}
 		for _, i := range wanted.Instances {
-			m := muster.InstanceReportInput{Machine: i.Machine, Epoch: wanted.Epoch, ID: i.ID, Generation: i.Generation, Status: muster.Running}
+			m := model.InstanceReportInput{Machine: i.Machine, Epoch: wanted.Epoch, ID: i.ID, Generation: i.Generation, Status: model.Running}
 			for _, s := range i.Services {
-				r := muster.ServiceReportInput{
-					ID: s.ID, Generation: s.Generation, Status: muster.ServiceRunning, Health: muster.HealthOK,
+				r := model.ServiceReportInput{
+					ID: s.ID, Generation: s.Generation, Status: model.ServiceRunning, Health: model.HealthOK,
 					Forwarded: s.SharedPort != "" && !s.Standby, Record: s.Record,
 				}
 				for _, c := range s.Checks {
-					r.Checks = append(r.Checks, muster.CheckResult{Name: c.Name, Status: muster.CheckOK})
+					r.Checks = append(r.Checks, model.CheckResult{Name: c.Name, Status: model.CheckOK})
 				}
-				if s.Desired == muster.WantRunning {
+				if s.Desired == model.WantRunning {
 					m.Services = append(m.Services, r)
 				}
 			}
-			if i.Desired == muster.WantRunning {
+			if i.Desired == model.WantRunning {
 				in.Instances = append(in.Instances, m)
 			}
 		}
@@ -89,7 +89,7 @@ func (f *farm) reportAll() {
 }
 
 // become reports until the app web has a status whose reason contains a text.
-func (f *farm) become(status muster.AppStatus, reason string) (a *muster.App) {
+func (f *farm) become(status model.AppStatus, reason string) (a *model.App) {
 	f.t.Helper()
 	defer func() {
 		if f.t.Failed() {
@@ -104,13 +104,13 @@ func (f *farm) become(status muster.AppStatus, reason string) (a *muster.App) {
 	return a
 }
 
-func webApp(replicas int) muster.DeployAppInput {
-	return muster.DeployAppInput{Name: "web", Replicas: &replicas, Env: muster.Map{"A": "first", "B": "second"}, AppSettings: muster.AppSettings{
+func webApp(replicas int) model.DeployAppInput {
+	return model.DeployAppInput{Name: "web", Replicas: &replicas, Env: model.Map{"A": "first", "B": "second"}, AppSettings: model.AppSettings{
 		Command: []string{"serve"}, Port: new(80), MemLimitMB: new(256), StableFor: new(time.Duration),
 	}}
 }
 
-func (f *farm) deployApp(in muster.DeployAppInput) *registry.Deployment {
+func (f *farm) deployApp(in model.DeployAppInput) *registry.Deployment {
 	f.t.Helper()
 	in.Name = "web"
 	d, err := f.DeployApp(ctx, in)
@@ -120,7 +120,7 @@ func (f *farm) deployApp(in muster.DeployAppInput) *registry.Deployment {
 	return d
 }
 
-func (f *farm) planned(in muster.DeployAppInput) (places []string) {
+func (f *farm) planned(in model.DeployAppInput) (places []string) {
 	f.t.Helper()
 	in.Name = "web"
 	head := f.View().Head()
@@ -144,27 +144,27 @@ func same[T any](t *testing.T, what string, want, got T) {
 func TestDeployApp_KeepsWhatIsNotGiven(t *testing.T) {
 	f := newFarm(t, 4096)
 	first := f.deployApp(webApp(2)).Release.Spec
-	same(t, "the default check", muster.TCPCheck, first.Checks[0].Kind)
+	same(t, "the default check", model.TCPCheck, first.Checks[0].Kind)
 	entry := first.RegisterWhenStable[0]
 	same(t, "the default entry", "main tcp web", fmt.Sprint(entry.Cluster, " ", entry.Protocol, " ", entry.Service))
 
-	d := f.deployApp(muster.DeployAppInput{Env: muster.Map{"A": "changed", "C": "third"}, RemoveEnv: []string{"B"}})
-	same(t, "changes", []muster.FieldChange{
+	d := f.deployApp(model.DeployAppInput{Env: model.Map{"A": "changed", "C": "third"}, RemoveEnv: []string{"B"}})
+	same(t, "changes", []model.FieldChange{
 		{Field: "env.A", From: "(a value)", To: "(another value)"}, {Field: "env.B", From: "(a value)"}, {Field: "env.C", To: "(a value)"},
 	}, d.Changes)
 	same(t, "the service", first, d.Release.Spec)
-	same(t, "variables", muster.Map{"A": "changed", "C": "third"}, d.Release.Env)
-	same(t, "the first release", muster.ReleaseSuperseded, f.View().Release(d.App.ID, 1).Status)
+	same(t, "variables", model.Map{"A": "changed", "C": "third"}, d.Release.Env)
+	same(t, "the first release", model.ReleaseSuperseded, f.View().Release(d.App.ID, 1).Status)
 
-	d = f.deployApp(muster.DeployAppInput{Env: muster.Map{"A": "changed"}, Replicas: new(3), RolloutSettings: muster.RolloutSettings{Surge: new(2)}})
+	d = f.deployApp(model.DeployAppInput{Env: model.Map{"A": "changed"}, Replicas: new(3), RolloutSettings: model.RolloutSettings{Surge: new(2)}})
 	same(t, "the release after a change of the app alone", 2, d.Release.Number)
 
-	d = f.deployApp(muster.DeployAppInput{AppSettings: muster.AppSettings{Checks: []muster.Check{{Name: "up", Kind: muster.HTTPCheck}}}})
+	d = f.deployApp(model.DeployAppInput{AppSettings: model.AppSettings{Checks: []model.Check{{Name: "up", Kind: model.HTTPCheck}}}})
 	same(t, "the protocol with an HTTP check", "http", d.Release.Spec.RegisterWhenStable[0].Protocol)
-	d = f.deployApp(muster.DeployAppInput{Reset: []string{"checks"}})
+	d = f.deployApp(model.DeployAppInput{Reset: []string{"checks"}})
 	same(t, "the service after a reset", first, d.Release.Spec)
 
-	d = f.deployApp(muster.DeployAppInput{Replace: true, AppSettings: muster.AppSettings{Command: []string{"work"}}})
+	d = f.deployApp(model.DeployAppInput{Replace: true, AppSettings: model.AppSettings{Command: []string{"work"}}})
 	same(t, "replicas, surge, port and variables after a replacement", []int{1, 1, 0, 0},
 		[]int{d.App.Replicas, d.App.Rollout.Surge, d.Release.Spec.Port, len(d.Release.Env)})
 }
@@ -174,21 +174,21 @@ func TestDeployApp_OncePerRequestID(t *testing.T) {
 	in := webApp(1)
 	in.RequestID = "r"
 	f.deployApp(in)
-	f.deployApp(muster.DeployAppInput{Env: muster.Map{"A": "later"}})
+	f.deployApp(model.DeployAppInput{Env: model.Map{"A": "later"}})
 	again := f.deployApp(in)
 	same(t, "the release and the target", []int{1, 2}, []int{again.Release.Number, again.App.TargetRelease})
 	in.Replicas = new(2)
 	_, err := f.DeployApp(ctx, in)
-	wantCode(t, err, muster.Conflict)
+	wantCode(t, err, model.Conflict)
 }
 
 func TestPlanApp_PlacesAsTheRolloutDoes(t *testing.T) {
 	f := newFarm(t, 4096, 512, 256)
 	planned := f.planned(webApp(4))
 	f.deployApp(webApp(4))
-	a := f.become(muster.AppRunning, "")
+	a := f.become(model.AppRunning, "")
 	var placed []string
-	on := map[muster.NodeID]bool{}
+	on := map[model.NodeID]bool{}
 	for _, s := range f.ReplicasOf(a) {
 		n := f.View().NodeByUID(f.Instance(s.InstanceID).NodeUID).ID
 		placed, on[n] = append(placed, fmt.Sprint(s.Name, " START ", n)), true
@@ -201,29 +201,29 @@ func TestPlanApp_PlacesAsTheRolloutDoes(t *testing.T) {
 func TestApp_ReplicasWithoutRoomWait(t *testing.T) {
 	f := newFarm(t, 256, 256)
 	f.deployApp(webApp(4))
-	a := f.become(muster.AppDegraded, "2 replicas wait for room: n1: ")
+	a := f.become(model.AppDegraded, "2 replicas wait for room: n1: ")
 	if !strings.Contains(a.StatusReason, "; n2: ") || a.ReadyReplicas != 2 || a.CurrentRelease != 1 {
 		t.Errorf("the app is %+v", a)
 	}
 	f.add(4096)
-	f.become(muster.AppRunning, "")
+	f.become(model.AppRunning, "")
 }
 
 func TestApp_AFixedPortKeepsItsNode(t *testing.T) {
 	f := newFarm(t, 256)
 	in := webApp(1)
-	in.Publish = &muster.Published{Port: 80, Protocol: muster.TCP}
+	in.Publish = &model.Published{Port: 80, Protocol: model.TCP}
 	f.deployApp(in)
-	f.become(muster.AppRunning, "")
+	f.become(model.AppRunning, "")
 	f.add(4096)
-	update := muster.DeployAppInput{Env: muster.Map{"A": "changed"}}
+	update := model.DeployAppInput{Env: model.Map{"A": "changed"}}
 	same(t, "the plan", []string{"web-1 WAIT "}, f.planned(update))
 	f.deployApp(update)
-	f.become(muster.AppDeploying, "To stop the old replica first, run muster deploy web --unavailable 1")
-	stopFirst := muster.DeployAppInput{RolloutSettings: muster.RolloutSettings{Unavailable: new(1)}}
+	f.become(model.AppDeploying, "To stop the old replica first, run muster deploy web --unavailable 1")
+	stopFirst := model.DeployAppInput{RolloutSettings: model.RolloutSettings{Unavailable: new(1)}}
 	same(t, "the plan", []string{"web-1 STOP_FIRST n1"}, f.planned(stopFirst))
 	f.deployApp(stopFirst)
-	a := f.become(muster.AppRunning, "")
+	a := f.become(model.AppRunning, "")
 	same(t, "the release", 2, a.CurrentRelease)
 	same(t, "the node", f.nodes[0].UID, f.Instance(f.ReplicasOf(a)[0].InstanceID).NodeUID)
 }
@@ -233,40 +233,40 @@ func TestRollbackApp_NeedsTheImage(t *testing.T) {
 	var digests []string
 	for _, digit := range []string{"1", "2", "3"} {
 		digest := "sha256:" + strings.Repeat(digit, 64)
-		if _, _, err := f.PutImage(ctx, muster.Image{Name: "shop", Digest: digest}); err != nil {
+		if _, _, err := f.PutImage(ctx, model.Image{Name: "shop", Digest: digest}); err != nil {
 			t.Fatal(err)
 		}
 		in := webApp(1)
 		in.Image, digests = new("shop"), append(digests, digest)
 		f.deployApp(in)
-		f.become(muster.AppRunning, "")
+		f.become(model.AppRunning, "")
 	}
-	_, err := f.RollbackApp(ctx, muster.RollbackAppInput{ID: "web", Release: 1})
-	if wantCode(t, err, muster.Conflict); !strings.Contains(err.Error(), "shop (111111111111) of release 1 is no longer") {
+	_, err := f.RollbackApp(ctx, model.RollbackAppInput{ID: "web", Release: 1})
+	if wantCode(t, err, model.Conflict); !strings.Contains(err.Error(), "shop (111111111111) of release 1 is no longer") {
 		t.Errorf("the error is %v", err)
 	}
-	if _, err := f.RestartApp(ctx, muster.RestartAppInput{ID: "web"}); err != nil {
+	if _, err := f.RestartApp(ctx, model.RestartAppInput{ID: "web"}); err != nil {
 		t.Fatal(err)
 	}
-	f.become(muster.AppRunning, "")
-	if _, err := f.RollbackApp(ctx, muster.RollbackAppInput{ID: "web"}); err != nil {
+	f.become(model.AppRunning, "")
+	if _, err := f.RollbackApp(ctx, model.RollbackAppInput{ID: "web"}); err != nil {
 		t.Fatal(err)
 	}
-	a := f.become(muster.AppRunning, "")
+	a := f.become(model.AppRunning, "")
 	same(t, "the image after a rollback", digests[1], f.Instance(f.ReplicasOf(a)[0].InstanceID).ImageDigest)
-	same(t, "the image of a deployment that names none", digests[1], f.deployApp(muster.DeployAppInput{RemoveEnv: []string{"A"}}).Release.ImageDigest)
+	same(t, "the image of a deployment that names none", digests[1], f.deployApp(model.DeployAppInput{RemoveEnv: []string{"A"}}).Release.ImageDigest)
 }
 
 func TestWatchHealth_HasAppsOnRequestOnly(t *testing.T) {
 	f := newFarm(t, 4096)
 	f.deployApp(webApp(0))
-	for kinds, want := range map[*muster.HealthFilter]bool{nil: false, {Kinds: []muster.ChangeKind{muster.KindApp}}: true} {
-		events, err := f.WatchHealth(muster.WithPrincipal(t.Context(), muster.PrincipalOf(ctx)), kinds, watch.Request{Initial: true})
+	for kinds, want := range map[*model.HealthFilter]bool{nil: false, {Kinds: []model.ChangeKind{model.KindApp}}: true} {
+		events, err := f.WatchHealth(model.WithPrincipal(t.Context(), model.PrincipalOf(ctx)), kinds, watch.Request{Initial: true})
 		if err != nil {
 			t.Fatal(err)
 		}
 		got := false
-		for e := <-events; e.Type != muster.EventSynced; e = <-events {
+		for e := <-events; e.Type != model.EventSynced; e = <-events {
 			got = got || e.App != nil
 		}
 		same(t, fmt.Sprint("an app with the filter ", kinds), want, got)
@@ -275,16 +275,16 @@ func TestWatchHealth_HasAppsOnRequestOnly(t *testing.T) {
 
 func TestDeployApp_RefusesBadInput(t *testing.T) {
 	f := newFarm(t, 1024)
-	for field, change := range map[string]func(*muster.DeployAppInput){
-		"name":        func(in *muster.DeployAppInput) { in.Name = "svc" },
-		"project":     func(in *muster.DeployAppInput) { in.Project = "a/b" },
-		"replicas":    func(in *muster.DeployAppInput) { in.Replicas = new(muster.MaxReplicas + 1) },
-		"reset":       func(in *muster.DeployAppInput) { in.Reset = []string{"name"} },
-		"removeEnv":   func(in *muster.DeployAppInput) { in.RemoveEnv = []string{"A"} },
-		"command":     func(in *muster.DeployAppInput) { in.Command = nil },
-		"image":       func(in *muster.DeployAppInput) { in.Image = new("unknown") },
-		"unavailable": func(in *muster.DeployAppInput) { in.Surge, in.Unavailable = new(0), new(0) },
-		"deadline":    func(in *muster.DeployAppInput) { in.StableFor, in.Deadline = new(time.Minute), new(time.Minute) },
+	for field, change := range map[string]func(*model.DeployAppInput){
+		"name":        func(in *model.DeployAppInput) { in.Name = "svc" },
+		"project":     func(in *model.DeployAppInput) { in.Project = "a/b" },
+		"replicas":    func(in *model.DeployAppInput) { in.Replicas = new(model.MaxReplicas + 1) },
+		"reset":       func(in *model.DeployAppInput) { in.Reset = []string{"name"} },
+		"removeEnv":   func(in *model.DeployAppInput) { in.RemoveEnv = []string{"A"} },
+		"command":     func(in *model.DeployAppInput) { in.Command = nil },
+		"image":       func(in *model.DeployAppInput) { in.Image = new("unknown") },
+		"unavailable": func(in *model.DeployAppInput) { in.Surge, in.Unavailable = new(0), new(0) },
+		"deadline":    func(in *model.DeployAppInput) { in.StableFor, in.Deadline = new(time.Minute), new(time.Minute) },
 	} {
 		in := webApp(1)
 		change(&in)
@@ -294,16 +294,16 @@ func TestDeployApp_RefusesBadInput(t *testing.T) {
 	in := webApp(1)
 	in.MemLimitMB = new(2048)
 	_, err := f.DeployApp(ctx, in)
-	wantCode(t, err, muster.NoCapacity)
-	same(t, "the app", (*muster.App)(nil), f.Seen(ctx).App("web"))
+	wantCode(t, err, model.NoCapacity)
+	same(t, "the app", (*model.App)(nil), f.Seen(ctx).App("web"))
 }
 
 // BenchmarkPlanApp places 500 replicas on 100 nodes, as the committer does for a new app.
 func BenchmarkPlanApp(b *testing.B) {
 	w := newFarm(b, slices.Repeat([]int{8192}, 100)...)
 	for b.Loop() {
-		plan, err := w.PlanApp(ctx, webApp(muster.MaxReplicas))
-		if err != nil || plan.Placements[muster.MaxReplicas-1].Node == "" {
+		plan, err := w.PlanApp(ctx, webApp(model.MaxReplicas))
+		if err != nil || plan.Placements[model.MaxReplicas-1].Node == "" {
 			b.Fatal(err)
 		}
 	}
@@ -312,48 +312,48 @@ func BenchmarkPlanApp(b *testing.B) {
 func TestApp_StopsNoReplicaForOneThatWouldNotFit(t *testing.T) {
 	f := newFarm(t, 4096)
 	in := webApp(1)
-	in.Volumes = []muster.VolumeMount{{Name: "data", Path: "/data"}}
+	in.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
 	f.deployApp(in)
-	f.become(muster.AppRunning, "")
+	f.become(model.AppRunning, "")
 	if _, _, err := f.CordonNode(ctx, "n1", ""); err != nil {
 		t.Fatal(err)
 	}
-	f.deployApp(muster.DeployAppInput{Env: muster.Map{"A": "changed"}})
-	a := f.become(muster.AppDeploying, "web-1 waits for room: n1: it is cordoned")
+	f.deployApp(model.DeployAppInput{Env: model.Map{"A": "changed"}})
+	a := f.become(model.AppDeploying, "web-1 waits for room: n1: it is cordoned")
 	if a.ReadyReplicas != 1 || strings.Contains(a.StatusReason, "--unavailable") {
 		t.Errorf("the app is %+v", a)
 	}
 	if _, _, err := f.UncordonNode(ctx, "n1"); err != nil {
 		t.Fatal(err)
 	}
-	same(t, "the release", 2, f.become(muster.AppRunning, "").CurrentRelease)
+	same(t, "the release", 2, f.become(model.AppRunning, "").CurrentRelease)
 }
 
 // The nodes of a farm never let a job end.
 func TestApp_AJobRunsAloneAndToItsEnd(t *testing.T) {
 	f := newFarm(t, 4096)
 	f.deployApp(webApp(1))
-	f.become(muster.AppRunning, "")
+	f.become(model.AppRunning, "")
 	if _, _, err := f.StopApp(ctx, "web"); err != nil {
 		t.Fatal(err)
 	}
-	f.deployApp(muster.DeployAppInput{AppSettings: muster.AppSettings{BeforeDeploy: []string{"migrate"}}})
+	f.deployApp(model.DeployAppInput{AppSettings: model.AppSettings{BeforeDeploy: []string{"migrate"}}})
 	const running = "web-before-deploy of release 2 on n1: its command runs"
-	same(t, "services beside the job", 1, len(f.ReplicasOf(f.become(muster.AppDeploying, running))))
-	f.deployApp(muster.DeployAppInput{Reset: []string{"beforeDeploy"}})
-	same(t, "services after another deployment", 1, len(f.ReplicasOf(f.become(muster.AppDeploying, running))))
-	_, err := f.RollbackApp(ctx, muster.RollbackAppInput{ID: "web", Release: 2})
-	wantCode(t, err, muster.Conflict)
+	same(t, "services beside the job", 1, len(f.ReplicasOf(f.become(model.AppDeploying, running))))
+	f.deployApp(model.DeployAppInput{Reset: []string{"beforeDeploy"}})
+	same(t, "services after another deployment", 1, len(f.ReplicasOf(f.become(model.AppDeploying, running))))
+	_, err := f.RollbackApp(ctx, model.RollbackAppInput{ID: "web", Release: 2})
+	wantCode(t, err, model.Conflict)
 }
 
 func TestApp_NoReleaseCompletesWithoutReplicas(t *testing.T) {
 	f := newFarm(t, 4096)
 	f.deployApp(webApp(0))
-	same(t, "the current release", 0, f.become(muster.AppRunning, "rolled out when the app has replicas").CurrentRelease)
+	same(t, "the current release", 0, f.become(model.AppRunning, "rolled out when the app has replicas").CurrentRelease)
 }
 
 func TestHideValues(t *testing.T) {
-	env := muster.Map{"TOKEN": "sk_live_ABCDEFGHIJKLMNOPQRSTUVWXYZ", "PIN": "4711", "N": "1", "KEY": "line one\nline two"}
+	env := model.Map{"TOKEN": "sk_live_ABCDEFGHIJKLMNOPQRSTUVWXYZ", "PIN": "4711", "N": "1", "KEY": "line one\nline two"}
 	for text, want := range map[string]string{
 		"token=sk_live_ABCDEFGHIJKLMNOPQRSTUVWXYZ, pin 4711, 1 try": "token=$TOKEN, pin $PIN, 1 try",
 		"cut: sk_live_ABCDEFG":   "cut: $TOKEN",

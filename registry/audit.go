@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -21,7 +21,7 @@ const refusalPause = time.Second
 
 // audited runs m. If p has an action, it adds an audit entry in the same commit, so a change and its audit entry are
 // stored together or not at all.
-func (r *Registry) audited(p muster.Principal, m Mutation) Mutation {
+func (r *Registry) audited(p model.Principal, m Mutation) Mutation {
 	if p.Action == "" {
 		return m
 	}
@@ -30,16 +30,16 @@ func (r *Registry) audited(p muster.Principal, m Mutation) Mutation {
 			return err
 		}
 		e := r.entry(p)
-		e.Target, e.Outcome = cmp.Or(w.Target(), e.Target), muster.AuditDone
+		e.Target, e.Outcome = cmp.Or(w.Target(), e.Target), model.AuditDone
 		w.Audit(e)
 		return nil
 	}
 }
 
-func (r *Registry) entry(p muster.Principal) *muster.AuditEntry {
-	return &muster.AuditEntry{
+func (r *Registry) entry(p model.Principal) *model.AuditEntry {
+	return &model.AuditEntry{
 		At: state.Stamp(r.opts.Now()), Key: p.Key, Name: p.Name, Addr: p.Addr, Action: p.Action, Count: 1,
-		Target: muster.Printable(muster.Redacted(p.Target), muster.MaxNameBytes),
+		Target: model.Printable(model.Redacted(p.Target), model.MaxNameBytes),
 	}
 }
 
@@ -48,21 +48,21 @@ type refusals struct {
 	flushing sync.Mutex // held while entries are written, so that readers of the audit wait for them
 
 	mu      sync.Mutex
-	waiting map[refusal]*muster.AuditEntry
+	waiting map[refusal]*model.AuditEntry
 	order   []refusal
 }
 
 // refusal is the key under which equal refused attempts are counted together.
 type refusal struct {
-	key                                      muster.KeyID
+	key                                      model.KeyID
 	name, addr, action, target, code, reason string
 }
 
 // AuditRefused records a refused attempt. It is written about a second later. Equal attempts within that time become
 // one entry with a count.
-func (r *Registry) AuditRefused(p muster.Principal, err error) {
+func (r *Registry) AuditRefused(p model.Principal, err error) {
 	e := r.entry(p)
-	e.Outcome, e.Reason = string(muster.CodeOf(err)), muster.Printable(reasonOf(err), muster.MaxReasonBytes)
+	e.Outcome, e.Reason = string(model.CodeOf(err)), model.Printable(reasonOf(err), model.MaxReasonBytes)
 	kind := refusal{e.Key, e.Name, e.Addr, e.Action, e.Target, e.Outcome, e.Reason}
 	r.refused.mu.Lock()
 	defer r.refused.mu.Unlock()
@@ -79,7 +79,7 @@ func (r *Registry) AuditRefused(p muster.Principal, err error) {
 		e.Key, e.Name, e.Addr, e.Action, e.Target, e.Reason = "", "", "", "", "", "too many different refusals at once"
 	}
 	if r.refused.waiting == nil {
-		r.refused.waiting = map[refusal]*muster.AuditEntry{}
+		r.refused.waiting = map[refusal]*model.AuditEntry{}
 	}
 	r.refused.waiting[kind] = e
 	r.refused.order = append(r.refused.order, kind)
@@ -87,16 +87,16 @@ func (r *Registry) AuditRefused(p muster.Principal, err error) {
 
 // reasonOf returns the part of an error that may be shown in the audit.
 func reasonOf(err error) string {
-	if muster.CodeOf(err) == muster.Internal {
+	if model.CodeOf(err) == model.Internal {
 		return "internal server error"
 	}
-	return muster.Redacted(err.Error())
+	return model.Redacted(err.Error())
 }
 
-func (f *refusals) take() []*muster.AuditEntry {
+func (f *refusals) take() []*model.AuditEntry {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	entries := make([]*muster.AuditEntry, 0, len(f.order))
+	entries := make([]*model.AuditEntry, 0, len(f.order))
 	for _, kind := range f.order {
 		entries = append(entries, f.waiting[kind])
 	}
@@ -143,7 +143,7 @@ func (r *Registry) flushLastRefusals(ctx context.Context) {
 	}
 }
 
-func record(entries []*muster.AuditEntry) Mutation {
+func record(entries []*model.AuditEntry) Mutation {
 	return func(_ View, w *Writes) error {
 		for _, e := range entries {
 			w.Audit(e)
@@ -155,8 +155,8 @@ func record(entries []*muster.AuditEntry) Mutation {
 // auditBefore reads entries of the audit. A target that is a unique name also selects the entries about its object. An
 // ambiguous one is refused only if no entry has that very text, as those about an image of the same name do.
 func (r *Registry) auditBefore(
-	ctx context.Context, f *muster.AuditFilter, before int64, limit int,
-) ([]*muster.AuditEntry, error) {
+	ctx context.Context, f *model.AuditFilter, before int64, limit int,
+) ([]*model.AuditEntry, error) {
 	entries, err := r.History.AuditBefore(ctx, f, before, limit)
 	if err != nil || f == nil || f.Target == nil {
 		return entries, err
@@ -174,13 +174,13 @@ func (r *Registry) auditBefore(
 		}
 		entries = append(entries, more...)
 	}
-	slices.SortFunc(entries, func(a, b *muster.AuditEntry) int { return cmp.Compare(b.ID, a.ID) })
-	entries = slices.CompactFunc(entries, func(a, b *muster.AuditEntry) bool { return a.ID == b.ID })
+	slices.SortFunc(entries, func(a, b *model.AuditEntry) int { return cmp.Compare(b.ID, a.ID) })
+	entries = slices.CompactFunc(entries, func(a, b *model.AuditEntry) bool { return a.ID == b.ID })
 	return entries[:min(len(entries), limit)], nil
 }
 
 // Audit returns a page of the audit, newest first.
-func (r *Registry) Audit(ctx context.Context, f *muster.AuditFilter, page muster.PageInput) (*muster.AuditConnection, error) {
+func (r *Registry) Audit(ctx context.Context, f *model.AuditFilter, page model.PageInput) (*model.AuditConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -198,10 +198,10 @@ func (r *Registry) Audit(ctx context.Context, f *muster.AuditFilter, page muster
 	if err != nil {
 		return nil, err
 	}
-	info := &muster.PageInfo{HasPreviousPage: after != "", HasNextPage: len(entries) > limit}
-	c := &muster.AuditConnection{Edges: []*muster.AuditEdge{}, PageInfo: info}
+	info := &model.PageInfo{HasPreviousPage: after != "", HasNextPage: len(entries) > limit}
+	c := &model.AuditConnection{Edges: []*model.AuditEdge{}, PageInfo: info}
 	for _, e := range entries[:min(limit, len(entries))] {
-		c.Edges = append(c.Edges, &muster.AuditEdge{Cursor: edge(strconv.FormatInt(e.ID, 10)), Node: e})
+		c.Edges = append(c.Edges, &model.AuditEdge{Cursor: edge(strconv.FormatInt(e.ID, 10)), Node: e})
 	}
 	if n := len(c.Edges); n > 0 {
 		info.StartCursor, info.EndCursor = &c.Edges[0].Cursor, &c.Edges[n-1].Cursor

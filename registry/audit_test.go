@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/registry/store"
@@ -19,16 +19,16 @@ import (
 
 // doing is a caller who is doing something that the audit is to know of.
 func doing(action, target string) context.Context {
-	return muster.WithPrincipal(context.Background(), muster.Principal{
-		Name: "alice", Role: muster.Admin, Addr: "192.0.2.1", Action: action, Target: target,
+	return model.WithPrincipal(context.Background(), model.Principal{
+		Name: "alice", Role: model.Admin, Addr: "192.0.2.1", Action: action, Target: target,
 	})
 }
 
 // audit is the whole of it, oldest first, in short.
-func (w *world) audit(t *testing.T, f *muster.AuditFilter) []string {
+func (w *world) audit(t *testing.T, f *model.AuditFilter) []string {
 	t.Helper()
 	var lines []string
-	page := muster.PageInput{First: new(100)}
+	page := model.PageInput{First: new(100)}
 	for {
 		c, err := w.Audit(context.Background(), f, page)
 		if err != nil {
@@ -60,12 +60,12 @@ func TestAudit_WhatWasDone(t *testing.T) {
 	if _, _, err := w.UncordonNode(doing("uncordonNode", string(n.UID)), "n1"); err != nil {
 		t.Fatal(err)
 	}
-	i, _, err := w.LaunchInstance(doing("launchInstance", ""), launch(muster.Nano))
+	i, _, err := w.LaunchInstance(doing("launchInstance", ""), launch(model.Nano))
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.report(t, n, 1, map[muster.InstanceID]muster.InstanceStatus{i.ID: muster.Running})
-	k, _, _, err := w.CreateAccessKey(doing("createAccessKey", "ci"), muster.CreateAccessKeyInput{Name: "ci", Role: muster.Viewer})
+	w.report(t, n, 1, map[model.InstanceID]model.InstanceStatus{i.ID: model.Running})
+	k, _, _, err := w.CreateAccessKey(doing("createAccessKey", "ci"), model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,8 +75,8 @@ func TestAudit_WhatWasDone(t *testing.T) {
 	if _, _, err := w.CreateSignIn(doing("createSignIn", ""), time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	_, _, err = w.LabelNode(doing("labelNode", "n1"), muster.LabelInput{ID: "n1", Set: tooManyLabels()})
-	wantCode(t, err, muster.Invalid)
+	_, _, err = w.LabelNode(doing("labelNode", "n1"), model.LabelInput{ID: "n1", Set: tooManyLabels()})
+	wantCode(t, err, model.Invalid)
 	want := []string{
 		"alice cordonNode(n1) DONE", "alice cordonNode(n1) DONE", "alice uncordonNode(n1) DONE", "alice launchInstance(i-1) DONE",
 		"alice createAccessKey(k-1) DONE", "alice revokeAccessKey(k-1) DONE", "alice createSignIn() DONE",
@@ -86,9 +86,9 @@ func TestAudit_WhatWasDone(t *testing.T) {
 	}
 }
 
-func tooManyLabels() muster.Map {
-	m := muster.Map{}
-	for k := range muster.MaxMapEntries + 1 {
+func tooManyLabels() model.Map {
+	m := model.Map{}
+	for k := range model.MaxMapEntries + 1 {
 		m[fmt.Sprint(k)] = "x"
 	}
 	return m
@@ -123,8 +123,8 @@ func TestAudit_ComesWithTheCommitOrNotAtAll(t *testing.T) {
 
 func TestAudit_Refusals(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, l *ledger) {
-		p := muster.PrincipalOf(doing("stopInstance", "i-1"))
-		no := muster.Errorf(muster.Forbidden, "no")
+		p := model.PrincipalOf(doing("stopInstance", "i-1"))
+		no := model.Errorf(model.Forbidden, "no")
 		before := l.commits
 		for range 1000 {
 			w.AuditRefused(p, no)
@@ -145,7 +145,7 @@ func TestAudit_Refusals(t *testing.T) {
 		if got := w.audit(t, nil); !slices.Equal(got, want) {
 			t.Errorf("the audit says\n%q, want\n%q", got, want)
 		}
-		c, err := w.Audit(ctx, nil, muster.PageInput{First: new(1)})
+		c, err := w.Audit(ctx, nil, model.PageInput{First: new(1)})
 		if err != nil || strings.Contains(c.Edges[0].Node.Reason, "secret") {
 			t.Errorf("the reason of what is for nobody: %q, %v", c.Edges[0].Node.Reason, err)
 		}
@@ -162,7 +162,7 @@ func TestAudit_AFloodOfManyKindsIsBounded(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		const kinds, all = 1024, 50_000
 		for k := range all {
-			w.AuditRefused(muster.Principal{Addr: fmt.Sprintf("192.0.2.%d", k), Action: "authenticate"}, muster.Errorf(muster.Unauthenticated, "no"))
+			w.AuditRefused(model.Principal{Addr: fmt.Sprintf("192.0.2.%d", k), Action: "authenticate"}, model.Errorf(model.Unauthenticated, "no"))
 		}
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
@@ -179,7 +179,7 @@ func TestAudit_AFloodOfManyKindsIsBounded(t *testing.T) {
 func TestAudit_RefusalsAreThereAfterAStop(t *testing.T) {
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
-	w.AuditRefused(muster.PrincipalOf(doing("stopInstance", "i-1")), muster.Errorf(muster.Forbidden, "no"))
+	w.AuditRefused(model.PrincipalOf(doing("stopInstance", "i-1")), model.Errorf(model.Forbidden, "no"))
 	w.stop()
 	if got := open(t, setup{dir: dir}).audit(t, nil); len(got) != 1 {
 		t.Errorf("the audit says %q", got)
@@ -189,13 +189,13 @@ func TestAudit_RefusalsAreThereAfterAStop(t *testing.T) {
 // People paste keys where ids belong; what is kept for years must not have them.
 func TestAudit_HoldsNoKeyThatWasPasted(t *testing.T) {
 	w := open(t, setup{})
-	_, text := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Viewer})
+	_, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer})
 	token := auth.JoinToken{ID: "t-1", Secret: auth.NewSecret(), Pin: auth.Pin{1}}.Text()
 	for _, secret := range []string{text, token, text[:40]} {
-		p := muster.PrincipalOf(doing("revokeAccessKey", secret))
-		w.AuditRefused(p, muster.Errorf(muster.NotFound, "no key %q", secret))
+		p := model.PrincipalOf(doing("revokeAccessKey", secret))
+		w.AuditRefused(p, model.Errorf(model.NotFound, "no key %q", secret))
 	}
-	c, err := w.Audit(ctx, nil, muster.PageInput{})
+	c, err := w.Audit(ctx, nil, model.PageInput{})
 	if err != nil || len(c.Edges) == 0 {
 		t.Fatal(c, err)
 	}
@@ -210,40 +210,40 @@ func TestAudit_FiltersAndPages(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		w.join(t, "n1", 4, 4096)
 		began := time.Now()
-		k, text := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Operator})
-		p := muster.PrincipalOf(w.holder(t, text))
+		k, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Operator})
+		p := model.PrincipalOf(w.holder(t, text))
 		p.Action, p.Target = "cordonNode", "n1"
 		for range 5 {
-			if _, _, err := w.CordonNode(muster.WithPrincipal(ctx, p), "n1", ""); err != nil {
+			if _, _, err := w.CordonNode(model.WithPrincipal(ctx, p), "n1", ""); err != nil {
 				t.Fatal(err)
 			}
 		}
 		time.Sleep(time.Hour)
-		w.AuditRefused(muster.PrincipalOf(doing("stopInstance", "i-1")), muster.Errorf(muster.Forbidden, "no"))
+		w.AuditRefused(model.PrincipalOf(doing("stopInstance", "i-1")), model.Errorf(model.Forbidden, "no"))
 		yes, no := true, false
 		for name, c := range map[string]struct {
-			f    *muster.AuditFilter
+			f    *model.AuditFilter
 			want int
 		}{
 			"nothing":            {nil, 6},
-			"an empty one":       {&muster.AuditFilter{}, 6},
-			"a key":              {&muster.AuditFilter{Key: new(string(k.ID))}, 5},
-			"another key":        {&muster.AuditFilter{Key: new("k-9")}, 0},
-			"no key":             {&muster.AuditFilter{Key: new("")}, 1},
-			"an action":          {&muster.AuditFilter{Action: new("cordonNode")}, 5},
-			"a target":           {&muster.AuditFilter{Target: new("i-1")}, 1},
-			"what was refused":   {&muster.AuditFilter{Refused: &yes}, 1},
-			"what was done":      {&muster.AuditFilter{Refused: &no}, 5},
-			"from some moment":   {&muster.AuditFilter{Since: new(began.Add(time.Minute))}, 1},
-			"from its beginning": {&muster.AuditFilter{Since: new(began.In(time.FixedZone("", 3600)))}, 6},
-			"an injection":       {&muster.AuditFilter{Action: new(`" OR 1=1 --`)}, 0},
+			"an empty one":       {&model.AuditFilter{}, 6},
+			"a key":              {&model.AuditFilter{Key: new(string(k.ID))}, 5},
+			"another key":        {&model.AuditFilter{Key: new("k-9")}, 0},
+			"no key":             {&model.AuditFilter{Key: new("")}, 1},
+			"an action":          {&model.AuditFilter{Action: new("cordonNode")}, 5},
+			"a target":           {&model.AuditFilter{Target: new("i-1")}, 1},
+			"what was refused":   {&model.AuditFilter{Refused: &yes}, 1},
+			"what was done":      {&model.AuditFilter{Refused: &no}, 5},
+			"from some moment":   {&model.AuditFilter{Since: new(began.Add(time.Minute))}, 1},
+			"from its beginning": {&model.AuditFilter{Since: new(began.In(time.FixedZone("", 3600)))}, 6},
+			"an injection":       {&model.AuditFilter{Action: new(`" OR 1=1 --`)}, 0},
 		} {
 			if got := w.audit(t, c.f); len(got) != c.want {
 				t.Errorf("%s selects %q, want %d", name, got, c.want)
 			}
 		}
 		var ids []int64
-		page := muster.PageInput{First: new(2)}
+		page := model.PageInput{First: new(2)}
 		for {
 			c, err := w.Audit(ctx, nil, page)
 			if err != nil || c.PageInfo.HasPreviousPage != (page.After != nil) {
@@ -261,8 +261,8 @@ func TestAudit_FiltersAndPages(t *testing.T) {
 			t.Errorf("pages of %v", ids)
 		}
 		for _, after := range []string{"?", "aGVsbG8", "LTE"} { // none, "hello", "-1"
-			_, err := w.Audit(ctx, nil, muster.PageInput{After: &after})
-			wantCode(t, err, muster.Invalid)
+			_, err := w.Audit(ctx, nil, model.PageInput{After: &after})
+			wantCode(t, err, model.Invalid)
 		}
 	})
 }
@@ -271,9 +271,9 @@ func TestAudit_IsKeptByAge(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, setup{dir: dir, opts: forDays(registry.Options{KeepAudit: 24 * time.Hour})})
-		w.AuditRefused(muster.Principal{Action: "old"}, muster.Errorf(muster.Forbidden, "no"))
+		w.AuditRefused(model.Principal{Action: "old"}, model.Errorf(model.Forbidden, "no"))
 		time.Sleep(12 * time.Hour)
-		w.AuditRefused(muster.Principal{Action: "new"}, muster.Errorf(muster.Forbidden, "no"))
+		w.AuditRefused(model.Principal{Action: "new"}, model.Errorf(model.Forbidden, "no"))
 		time.Sleep(13 * time.Hour)
 		synctest.Wait()
 		if got := w.audit(t, nil); len(got) != 1 || !strings.Contains(got[0], "new") {
@@ -287,14 +287,14 @@ func TestAudit_IsKeptByAge(t *testing.T) {
 func TestRevocation_IsTheLastOfAKey(t *testing.T) {
 	w := open(t, setup{})
 	w.join(t, "n1", 64, 65536)
-	k, text := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Operator})
+	k, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Operator})
 	holder := w.holder(t, text)
 	var wait sync.WaitGroup
 	for range 8 {
 		wait.Go(func() {
 			for range 50 {
-				if _, _, err := w.LabelNode(holder, muster.LabelInput{ID: "n1", Set: muster.Map{"at": time.Now().String()}}); err != nil {
-					if muster.CodeOf(err) != muster.Unauthenticated {
+				if _, _, err := w.LabelNode(holder, model.LabelInput{ID: "n1", Set: model.Map{"at": time.Now().String()}}); err != nil {
+					if model.CodeOf(err) != model.Unauthenticated {
 						t.Error(err)
 					}
 					return
@@ -321,12 +321,12 @@ func TestRevocation_IsTheLastOfAKey(t *testing.T) {
 func TestAudit_FindsEachObjectOfAnEntry(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		w.join(t, "n1", 4, 4096)
-		in := muster.DeployServiceInput{Name: "web", Type: new(muster.Nano), Image: "minimal", Command: []string{"x"}}
+		in := model.DeployServiceInput{Name: "web", Type: new(model.Nano), Image: "minimal", Command: []string{"x"}}
 		if _, _, err := w.DeployService(doing("deployService", "web"), in); err != nil {
 			t.Fatal(err)
 		}
 		for target, want := range map[string]int{"web": 1, "svc-1": 1, "i-1": 1, "i-1 svc-1": 1, "svc": 0, "%": 0} {
-			if got := w.audit(t, &muster.AuditFilter{Target: &target, Action: new("DEPLOYSERVICE")}); len(got) != want {
+			if got := w.audit(t, &model.AuditFilter{Target: &target, Action: new("DEPLOYSERVICE")}); len(got) != want {
 				t.Errorf("%s selects %q, want %d", target, got, want)
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -19,13 +19,13 @@ const usedEvery = time.Hour
 // has expired.
 //
 // It compares the hashes of secrets in constant time, so the duration reveals nothing about them.
-func (r *Registry) Authenticate(text, addr string) (muster.Principal, error) {
+func (r *Registry) Authenticate(text, addr string) (model.Principal, error) {
 	if strings.HasPrefix(text, "muster-join_") {
 		return r.authenticateToken(text, addr)
 	}
 	k, secret, err := r.keyOf(text)
 	if err != nil {
-		return muster.Principal{}, err
+		return model.Principal{}, err
 	}
 	r.used.stamp(k.ID, r.opts.Now())
 	p := principalOf(k, secret, addr)
@@ -39,12 +39,12 @@ func (r *Registry) Authenticate(text, addr string) (muster.Principal, error) {
 }
 
 // keyOf returns the active key that belongs to a text, and the number of its secret that the text contains.
-func (r *Registry) keyOf(text string) (*muster.AccessKey, int64, error) {
+func (r *Registry) keyOf(text string) (*model.AccessKey, int64, error) {
 	presented, err := auth.ParseKey(text)
 	if err != nil {
 		return nil, 0, err
 	}
-	k, now := r.View().Key(muster.KeyID(presented.ID)), r.opts.Now()
+	k, now := r.View().Key(model.KeyID(presented.ID)), r.opts.Now()
 	hash := ""
 	if k != nil {
 		hash = k.Hash
@@ -59,18 +59,18 @@ func (r *Registry) keyOf(text string) (*muster.AccessKey, int64, error) {
 		return nil, 0, auth.ErrUnknownKey()
 	}
 	switch k.StatusAt(now) {
-	case muster.KeyRevoked:
-		return nil, 0, muster.Errorf(muster.Unauthenticated,
+	case model.KeyRevoked:
+		return nil, 0, model.Errorf(model.Unauthenticated,
 			"the key %s (%s) was revoked: %s", k.ID, k.Name, renewal(k))
-	case muster.KeyExpired:
-		return nil, 0, muster.Errorf(muster.Unauthenticated,
+	case model.KeyExpired:
+		return nil, 0, model.Errorf(model.Unauthenticated,
 			"the key %s (%s) has expired: %s", k.ID, k.Name, renewal(k))
 	}
 	return k, secret, nil
 }
 
 // renewal returns what the holder of a revoked or expired key can do.
-func renewal(k *muster.AccessKey) string {
+func renewal(k *model.AccessKey) string {
 	if k.NodeUID != "" {
 		return "to join this machine again, run muster token create with an ADMIN key, and here muster agent --join TOKEN@HOST"
 	}
@@ -83,8 +83,8 @@ func (r *Registry) Opens(text string) bool {
 	return err == nil
 }
 
-func principalOf(k *muster.AccessKey, secret int64, addr string) muster.Principal {
-	p := muster.Principal{Key: k.ID, Name: k.Name, Role: k.Role, Scope: k.Scope, NodeUID: k.NodeUID, Secret: secret, Addr: addr}
+func principalOf(k *model.AccessKey, secret int64, addr string) model.Principal {
+	p := model.Principal{Key: k.ID, Name: k.Name, Role: k.Role, Scope: k.Scope, NodeUID: k.NodeUID, Secret: secret, Addr: addr}
 	if k.ExpiresAt != nil {
 		p.Expires = *k.ExpiresAt
 	}
@@ -95,9 +95,9 @@ func principalOf(k *muster.AccessKey, secret int64, addr string) muster.Principa
 }
 
 // Admitted reports whether the key or token of an authenticated principal is still valid.
-func (r *Registry) Admitted(p muster.Principal) bool { return r.admitted(r.View(), p) }
+func (r *Registry) Admitted(p model.Principal) bool { return r.admitted(r.View(), p) }
 
-func (r *Registry) admitted(v View, p muster.Principal) bool {
+func (r *Registry) admitted(v View, p model.Principal) bool {
 	now := r.opts.Now()
 	if p.Token != "" {
 		t := v.Token(p.Token)
@@ -107,76 +107,76 @@ func (r *Registry) admitted(v View, p muster.Principal) bool {
 		return true // the server itself, or a server that requires no keys
 	}
 	k := v.Key(p.Key)
-	if k == nil || k.StatusAt(now) != muster.KeyActive {
+	if k == nil || k.StatusAt(now) != model.KeyActive {
 		return false
 	}
 	return p.Secret == k.Secret || p.Secret == k.Secret-1 && k.FormerUntil != nil && now.Before(*k.FormerUntil)
 }
 
-func (r *Registry) authenticateToken(text, addr string) (muster.Principal, error) {
+func (r *Registry) authenticateToken(text, addr string) (model.Principal, error) {
 	presented, err := auth.ParseJoinToken(text)
 	if err != nil {
-		return muster.Principal{}, err
+		return model.Principal{}, err
 	}
-	t := r.View().Token(muster.TokenID(presented.ID))
+	t := r.View().Token(model.TokenID(presented.ID))
 	hash := ""
 	if t != nil {
 		hash = t.Hash
 	}
 	if !auth.Equal(hash, presented.Secret) {
-		return muster.Principal{}, muster.Errorf(muster.Unauthenticated, "the server does not know this join token: it belongs to another cluster or was revoked; create a new one with muster token create")
+		return model.Principal{}, model.Errorf(model.Unauthenticated, "the server does not know this join token: it belongs to another cluster or was revoked; create a new one with muster token create")
 	}
 	if !r.opts.Now().Before(t.ExpiresAt) {
-		return muster.Principal{}, muster.Errorf(muster.Unauthenticated,
+		return model.Principal{}, model.Errorf(model.Unauthenticated,
 			"the join token %s expired at %s: create a new one with muster token create",
 			t.ID, t.ExpiresAt.Format(time.RFC3339))
 	}
-	return muster.Principal{Token: t.ID, Name: "token " + string(t.ID), Role: muster.JoiningNode, Addr: addr, Expires: t.ExpiresAt}, nil
+	return model.Principal{Token: t.ID, Name: "token " + string(t.ID), Role: model.JoiningNode, Addr: addr, Expires: t.ExpiresAt}, nil
 }
 
 // uses records when each key was last used, to the hour. It is not part of the state.
 type uses struct {
 	mu        sync.RWMutex
-	at        map[muster.KeyID]time.Time
-	unflushed map[muster.KeyID]time.Time
+	at        map[model.KeyID]time.Time
+	unflushed map[model.KeyID]time.Time
 }
 
-func (u *uses) stamp(id muster.KeyID, now time.Time) {
+func (u *uses) stamp(id model.KeyID, now time.Time) {
 	if now.Sub(u.of(id)) < usedEvery {
 		return
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.at == nil {
-		u.at, u.unflushed = map[muster.KeyID]time.Time{}, map[muster.KeyID]time.Time{}
+		u.at, u.unflushed = map[model.KeyID]time.Time{}, map[model.KeyID]time.Time{}
 	}
 	at := state.Stamp(now).Truncate(time.Minute)
 	u.at[id], u.unflushed[id] = at, at
 }
 
-func (u *uses) of(id muster.KeyID) time.Time {
+func (u *uses) of(id model.KeyID) time.Time {
 	u.mu.RLock()
 	defer u.mu.RUnlock()
 	return u.at[id]
 }
 
-func (u *uses) forget(id muster.KeyID) {
+func (u *uses) forget(id model.KeyID) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	delete(u.at, id)
 	delete(u.unflushed, id)
 }
 
-func (u *uses) take() map[muster.KeyID]time.Time {
+func (u *uses) take() map[model.KeyID]time.Time {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	taken := u.unflushed
-	u.unflushed = map[muster.KeyID]time.Time{}
+	u.unflushed = map[model.KeyID]time.Time{}
 	return taken
 }
 
 // LastUsed returns when a key was last used, to the hour, or nil when it never was.
-func (r *Registry) LastUsed(k *muster.AccessKey) *time.Time {
+func (r *Registry) LastUsed(k *model.AccessKey) *time.Time {
 	if at := r.used.of(k.ID); !at.IsZero() {
 		return &at
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
 	"github.com/muster-cloud/muster/registry/watch"
@@ -82,30 +82,30 @@ func crowd(b testing.TB, dir string, nodes, instances int) {
 		b.Fatal(err)
 	}
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	batch := &muster.Batch{Epoch: state.Epoch, Term: state.Term, To: int64(nodes + instances), Tag: "0123456789abcdef", Sequences: map[string]int64{muster.InstanceSequence: int64(instances)}}
-	change := func(kind muster.ChangeKind, id, status string) *muster.Change {
-		c := &muster.Change{Revision: int64(len(batch.Changes) + 1), Epoch: state.Epoch, Batch: batch.Tag, At: at, Kind: kind, ObjectID: id, Status: status, Reason: "made for the benchmark"}
+	batch := &model.Batch{Epoch: state.Epoch, Term: state.Term, To: int64(nodes + instances), Tag: "0123456789abcdef", Sequences: map[string]int64{model.InstanceSequence: int64(instances)}}
+	change := func(kind model.ChangeKind, id, status string) *model.Change {
+		c := &model.Change{Revision: int64(len(batch.Changes) + 1), Epoch: state.Epoch, Batch: batch.Tag, At: at, Kind: kind, ObjectID: id, Status: status, Reason: "made for the benchmark"}
 		batch.Changes = append(batch.Changes, c)
 		return c
 	}
 	for k := range nodes {
-		n := &muster.Node{
-			UID: muster.NodeUID(fmt.Sprintf("n-%032d", k)), ID: muster.NodeID(fmt.Sprintf("node-%d", k)), Hostname: "h", Addr: "127.0.0.1", Port: 8080, Role: muster.Compute,
-			CPUCount: 8, MemoryMB: 16384, Labels: muster.Map{"zone": "a"}, Images: []string{"minimal"}, Status: muster.Healthy, Schedulable: true, Incarnation: 1,
+		n := &model.Node{
+			UID: model.NodeUID(fmt.Sprintf("n-%032d", k)), ID: model.NodeID(fmt.Sprintf("node-%d", k)), Hostname: "h", Addr: "127.0.0.1", Port: 8080, Role: model.Compute,
+			CPUCount: 8, MemoryMB: 16384, Labels: model.Map{"zone": "a"}, Images: []string{"minimal"}, Status: model.Healthy, Schedulable: true, Incarnation: 1,
 			Subnet: fmt.Sprintf("10.%d.%d.0/24", k/256, k%256), RegisteredAt: at,
 		}
-		c := change(muster.KindNode, string(n.UID), string(n.Status))
+		c := change(model.KindNode, string(n.UID), string(n.Status))
 		n.Revision, c.Node = c.Revision, n
 		batch.Nodes = append(batch.Nodes, n)
 	}
 	for k := range instances {
 		n := batch.Nodes[k%nodes]
-		i := &muster.Instance{
-			ID: muster.InstanceIDOf(int64(k + 1)), Name: "x", NodeUID: n.UID, Type: muster.Nano, CPULimit: 25, MemLimitMB: 128, BaseImage: "minimal",
-			Command: []string{}, EnvNames: []string{}, Labels: muster.Map{"app": "web"}, NodeSelector: muster.Map{}, Env: muster.Map{},
-			Status: muster.Running, Desired: muster.WantRunning, Generation: 1, Machine: fmt.Sprintf("abcdef-i-%d-1", k+1), Addr: fmt.Sprintf("10.0.0.%d", k%250), CreatedAt: at, Reserved: true,
+		i := &model.Instance{
+			ID: model.InstanceIDOf(int64(k + 1)), Name: "x", NodeUID: n.UID, Type: model.Nano, CPULimit: 25, MemLimitMB: 128, BaseImage: "minimal",
+			Command: []string{}, EnvNames: []string{}, Labels: model.Map{"app": "web"}, NodeSelector: model.Map{}, Env: model.Map{},
+			Status: model.Running, Desired: model.WantRunning, Generation: 1, Machine: fmt.Sprintf("abcdef-i-%d-1", k+1), Addr: fmt.Sprintf("10.0.0.%d", k%250), CreatedAt: at, Reserved: true,
 		}
-		c := change(muster.KindInstance, string(i.ID), string(i.Status))
+		c := change(model.KindInstance, string(i.ID), string(i.Status))
 		i.Revision, i.DesiredRevision, c.Instance = c.Revision, c.Revision, i
 		batch.Instances = append(batch.Instances, i)
 	}
@@ -153,7 +153,7 @@ func BenchmarkRegistry_Read(b *testing.B) {
 	b.Run("InstancesOfNode", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			if _, err := w.Instances(&muster.InstanceFilter{NodeID: &uid}, muster.PageInput{}); err != nil {
+			if _, err := w.Instances(&model.InstanceFilter{NodeID: &uid}, model.PageInput{}); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -161,7 +161,7 @@ func BenchmarkRegistry_Read(b *testing.B) {
 	b.Run("Heartbeat", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			if _, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: 1}); err != nil {
+			if _, err := w.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1}); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -169,7 +169,7 @@ func BenchmarkRegistry_Read(b *testing.B) {
 	b.Run("Launch", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			w.launch(b, launch(muster.Nano))
+			w.launch(b, launch(model.Nano))
 		}
 	})
 }

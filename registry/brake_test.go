@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/liveness"
 )
@@ -19,7 +19,7 @@ import (
 type weather struct {
 	*world
 	t      *testing.T
-	nodes  []*muster.Node
+	nodes  []*model.Node
 	silent []atomic.Bool
 	wall   atomic.Int64 // how far the wall clock was set off
 	deaf   atomic.Bool  // the server's own port does not answer
@@ -36,7 +36,7 @@ func (w *weather) beats(ctx context.Context) {
 				}
 				if !w.silent[k].Load() {
 					// a node that was pruned would register again: this one only beats
-					_, _ = w.Heartbeat(ctx, muster.HeartbeatInput{UID: w.nodes[k].UID, Incarnation: 1})
+					_, _ = w.Heartbeat(ctx, model.HeartbeatInput{UID: w.nodes[k].UID, Incarnation: 1})
 				}
 			}
 		}()
@@ -95,7 +95,7 @@ func (w *weather) want(when, statuses string) {
 	}
 }
 
-func (w *weather) wantBrake(when string, state muster.ConditionStatus) *muster.Condition {
+func (w *weather) wantBrake(when string, state model.ConditionStatus) *model.Condition {
 	w.t.Helper()
 	brake := w.ClusterHealth().Brake
 	if brake.Status != state {
@@ -124,12 +124,12 @@ func TestBrake(t *testing.T) {
 					w.silence(true, k)
 				}
 				w.pass(45 * time.Second)
-				state := muster.Clear
+				state := model.Clear
 				if c.holds {
-					state = muster.Holds
+					state = model.Holds
 				}
 				w.wantBrake("after 45 s", state)
-				if n := w.Node(string(w.nodes[0].UID)); n.Status != muster.Unhealthy {
+				if n := w.Node(string(w.nodes[0].UID)); n.Status != model.Unhealthy {
 					t.Errorf("the silent node is %s, want UNHEALTHY to be shown", n.Status)
 				}
 				w.pass(6 * time.Minute)
@@ -147,14 +147,14 @@ func TestBrake_EndsWhenTheyReturn(t *testing.T) {
 		w.silence(true, 0, 1, 2)
 		w.pass(20 * time.Minute)
 		w.want("after 20 min of silence", "UUUHH")
-		held := w.wantBrake("after 20 min of silence", muster.Holds)
+		held := w.wantBrake("after 20 min of silence", model.Holds)
 		if held.Until == nil || held.Until.Sub(held.Since) != 30*time.Minute {
 			t.Errorf("the brake releases at %v, since %v", held.Until, held.Since)
 		}
 		w.silence(false, 0)
 		w.pass(11 * time.Second)
 		w.want("after one returned", "HUUHH")
-		w.wantBrake("after one returned", muster.Clear)
+		w.wantBrake("after one returned", model.Clear)
 		w.pass(4 * time.Minute)
 		w.want("with a fresh prune clock", "HUUHH")
 		w.pass(2 * time.Minute)
@@ -172,7 +172,7 @@ func TestBrake_ARealLossIsPrunedWithinItsBound(t *testing.T) {
 		w.pass(30 * time.Minute)
 		w.want("just before the bound", "UUUHH")
 		w.pass(time.Minute)
-		w.wantBrake("after the bound", muster.Clear)
+		w.wantBrake("after the bound", model.Clear)
 		w.pass(3 * time.Minute)
 		w.want("within the fresh prune clock", "UUUHH")
 		w.pass(3 * time.Minute)
@@ -186,17 +186,17 @@ func TestBrake_ARealLossIsPrunedWithinItsBound(t *testing.T) {
 func TestBrake_Release(t *testing.T) {
 	inWeather(t, 5, func(w *weather) {
 		_, _, err := w.ReleaseBrake(ctx, "")
-		wantCode(t, err, muster.Conflict)
+		wantCode(t, err, model.Conflict)
 		w.silence(true, 0, 1, 2)
 		w.pass(10 * time.Minute)
-		w.wantBrake("after 10 min", muster.Holds)
+		w.wantBrake("after 10 min", model.Holds)
 		brake, _, err := w.ReleaseBrake(ctx, "the rack burnt down")
 		if err != nil || brake.Reason != "the rack burnt down" {
 			t.Fatalf("release: %+v, %v", brake, err)
 		}
 		w.pass(4 * time.Minute)
 		w.want("within the fresh prune clock", "UUUHH")
-		w.wantBrake("after the release", muster.Clear)
+		w.wantBrake("after the release", model.Clear)
 		w.pass(2 * time.Minute)
 		w.want("after the fresh prune clock", "---HH")
 	})
@@ -211,14 +211,14 @@ func TestBrake_HoldsOverARestart(t *testing.T) {
 		}
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
-		if !w.View().Holds(muster.Brake) {
+		if !w.View().Holds(model.Brake) {
 			t.Fatal("the brake does not hold")
 		}
 		w.stop()
 		w = open(t, setup{dir: dir})
 		time.Sleep(20 * time.Second)
 		synctest.Wait()
-		if !w.View().Holds(muster.Brake) {
+		if !w.View().Holds(model.Brake) {
 			t.Error("the brake was let go before anybody could beat")
 		}
 		time.Sleep(20 * time.Minute)
@@ -254,12 +254,12 @@ func TestLiveness_WhatIsNotSilence(t *testing.T) {
 			inWeather(t, 5, func(w *weather) {
 				c.happens(w)
 				w.pass(5 * time.Second)
-				if got := w.View().Holds(muster.ExpiryPostponed); got != c.postponed {
+				if got := w.View().Holds(model.ExpiryPostponed); got != c.postponed {
 					t.Errorf("expiry postponed: %t, want %t", got, c.postponed)
 				}
 				w.pass(10 * time.Minute)
 				w.want("ten minutes later", "HHHHH")
-				if w.View().Holds(muster.ExpiryPostponed) {
+				if w.View().Holds(model.ExpiryPostponed) {
 					t.Error("expiry is postponed ten minutes later")
 				}
 				w.silence(true, 4)
@@ -280,8 +280,8 @@ func TestLiveness_BeatsAsOftenAsSweeps(t *testing.T) {
 		w.join(t, "n1", 4, 4096)
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
-		if n := w.Node("n1"); n.Status != muster.Unhealthy || w.View().Holds(muster.ExpiryPostponed) {
-			t.Errorf("after 10 s of silence it is %s; expiry postponed: %t", n.Status, w.View().Holds(muster.ExpiryPostponed))
+		if n := w.Node("n1"); n.Status != model.Unhealthy || w.View().Holds(model.ExpiryPostponed) {
+			t.Errorf("after 10 s of silence it is %s; expiry postponed: %t", n.Status, w.View().Holds(model.ExpiryPostponed))
 		}
 		w.stop()
 	})
@@ -291,10 +291,10 @@ func TestLiveness_Evidence(t *testing.T) {
 	inWeather(t, 3, func(w *weather) {
 		n := w.nodes[0]
 		sent := time.Now().Add(3 * time.Second)
-		if _, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: 1, SentAt: &sent}); err != nil {
+		if _, err := w.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1, SentAt: &sent}); err != nil {
 			t.Fatal(err)
 		}
-		in, on := launch(muster.Nano), string(n.UID)
+		in, on := launch(model.Nano), string(n.UID)
 		in.NodeID = &on
 		i := w.launch(t, in)
 		if e := w.NodeEvidence(w.Node(string(n.UID))); e != nil {
@@ -337,7 +337,7 @@ func TestNode_TombstoneAndForget(t *testing.T) {
 		}
 		in.Incarnation = 3
 		_, err = w.RegisterNode(ctx, in)
-		wantCode(t, err, muster.Forbidden)
+		wantCode(t, err, model.Forbidden)
 		if _, _, err := w.ForgetNode(ctx, "n1"); err != nil {
 			t.Fatal(err)
 		}
@@ -345,9 +345,9 @@ func TestNode_TombstoneAndForget(t *testing.T) {
 			t.Fatalf("forgotten, it returned as %+v, %v", out, err)
 		}
 		_, _, err = w.ForgetNode(ctx, "n1")
-		wantCode(t, err, muster.Conflict)
+		wantCode(t, err, model.Conflict)
 		_, _, err = w.ForgetNode(ctx, "n2")
-		wantCode(t, err, muster.NotFound)
+		wantCode(t, err, model.NotFound)
 		time.Sleep(73 * time.Hour)
 		synctest.Wait()
 		if got := w.View().NodeByUID(n.UID); got != nil {

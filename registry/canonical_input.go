@@ -5,19 +5,19 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // inputDefaults returns the defaults that schema.graphqls has for the inputs with a requestId. Defaults that are zero
 // values are left out.
 func inputDefaults() []any {
 	return []any{
-		muster.LaunchInstanceInput{Image: muster.DefaultImage},
-		muster.DeployServiceInput{DrainFor: new(muster.DefaultDrainFor)},
-		muster.Published{Protocol: muster.TCP},
-		muster.Check{Interval: muster.DefaultCheckInterval, Tries: 1, FailAfter: 1, PassAfter: 1},
-		muster.RestartPolicy{}.WithDefaults(),
-		muster.RegistrationSpec{Priority: new(muster.DefaultPriority)},
+		model.LaunchInstanceInput{Image: model.DefaultImage},
+		model.DeployServiceInput{DrainFor: new(model.DefaultDrainFor)},
+		model.Published{Protocol: model.TCP},
+		model.Check{Interval: model.DefaultCheckInterval, Tries: 1, FailAfter: 1, PassAfter: 1},
+		model.RestartPolicy{}.WithDefaults(),
+		model.RegistrationSpec{Priority: new(model.DefaultPriority)},
 	}
 }
 

@@ -3,15 +3,15 @@ package registry
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
 // Changes returns a page of the change log after a cursor, or from the oldest retained change. With an id or name, it
 // returns only the changes of that object.
-func (r *Registry) Changes(ctx context.Context, since *muster.Cursor, objectID *string, first *int) (*muster.ChangeConnection, error) {
-	limit, err := muster.PageInput{First: first}.Limit()
+func (r *Registry) Changes(ctx context.Context, since *model.Cursor, objectID *string, first *int) (*model.ChangeConnection, error) {
+	limit, err := model.PageInput{First: first}.Limit()
 	if err != nil {
 		return nil, err
 	}
@@ -24,7 +24,7 @@ func (r *Registry) Changes(ctx context.Context, since *muster.Cursor, objectID *
 		after = at.Revision
 	}
 	if objectID != nil {
-		if err := muster.CheckID("objectId", *objectID); err != nil {
+		if err := model.CheckID("objectId", *objectID); err != nil {
 			return nil, err
 		}
 		id, err := loggedID(r.Seen(ctx).view(), *objectID)
@@ -44,13 +44,13 @@ func (r *Registry) Changes(ctx context.Context, since *muster.Cursor, objectID *
 const seenBlock = 500
 
 // seenChanges reads the log until it has the wanted number of changes that the caller may see, or until the log ends.
-func (r *Registry) seenChanges(ctx context.Context, objectID *string, after int64, want int) ([]*muster.Change, error) {
+func (r *Registry) seenChanges(ctx context.Context, objectID *string, after int64, want int) ([]*model.Change, error) {
 	v, s := r.View(), state.ScopeOf(ctx)
 	block := want
 	if !s.All() {
 		block = max(want, seenBlock)
 	}
-	var seen []*muster.Change
+	var seen []*model.Change
 	for {
 		changes, err := r.changesAfter(ctx, objectID, after, block)
 		if err != nil {
@@ -68,7 +68,7 @@ func (r *Registry) seenChanges(ctx context.Context, objectID *string, after int6
 	}
 }
 
-func (r *Registry) changesAfter(ctx context.Context, objectID *string, after int64, limit int) ([]*muster.Change, error) {
+func (r *Registry) changesAfter(ctx context.Context, objectID *string, after int64, limit int) ([]*model.Change, error) {
 	if objectID == nil {
 		return r.History.ChangesAfter(ctx, after, limit)
 	}
@@ -81,8 +81,8 @@ func changed(v View, id string) string {
 	if n := v.LiveNode(id); n != nil {
 		return string(n.UID)
 	}
-	var last *muster.Node
-	for n := range v.NodesNamed(muster.NodeID(id)) {
+	var last *model.Node
+	for n := range v.NodesNamed(model.NodeID(id)) {
 		if last == nil || n.LastSeen.After(last.LastSeen) {
 			last = n
 		}
@@ -93,12 +93,12 @@ func changed(v View, id string) string {
 	return id
 }
 
-func (r *Registry) changePage(changes []*muster.Change, limit int, later bool) *muster.ChangeConnection {
-	info := &muster.PageInfo{HasNextPage: len(changes) > limit, HasPreviousPage: later}
+func (r *Registry) changePage(changes []*model.Change, limit int, later bool) *model.ChangeConnection {
+	info := &model.PageInfo{HasNextPage: len(changes) > limit, HasPreviousPage: later}
 	changes = changes[:min(len(changes), limit)]
-	page := &muster.ChangeConnection{Edges: make([]*muster.ChangeEdge, 0, len(changes)), PageInfo: info, Oldest: r.Hub.Oldest()}
+	page := &model.ChangeConnection{Edges: make([]*model.ChangeEdge, 0, len(changes)), PageInfo: info, Oldest: r.Hub.Oldest()}
 	for _, c := range changes {
-		page.Edges = append(page.Edges, &muster.ChangeEdge{Cursor: c.Cursor(), Node: c})
+		page.Edges = append(page.Edges, &model.ChangeEdge{Cursor: c.Cursor(), Node: c})
 	}
 	if n := len(changes); n > 0 {
 		start, end := changes[0].Cursor().String(), changes[n-1].Cursor().String()
@@ -108,40 +108,40 @@ func (r *Registry) changePage(changes []*muster.Change, limit int, later bool) *
 }
 
 // LastChanges returns the n newest changes of each object, newest first. It reads the log once.
-func (r *Registry) LastChanges(ctx context.Context, objectIDs []string, n int) (map[string][]*muster.Change, error) {
+func (r *Registry) LastChanges(ctx context.Context, objectIDs []string, n int) (map[string][]*model.Change, error) {
 	return r.History.LastChanges(ctx, objectIDs, n)
 }
 
 // WatchNodes streams the changes of the nodes that match the filter.
-func (r *Registry) WatchNodes(ctx context.Context, f *muster.NodeFilter, q watch.Request) (<-chan *muster.Event, error) {
+func (r *Registry) WatchNodes(ctx context.Context, f *model.NodeFilter, q watch.Request) (<-chan *model.Event, error) {
 	return r.Hub.Serve(ctx, watch.Spec{
-		Match:    r.Seen(ctx).matched(func(c *muster.Change) (bool, bool) { return matchNode(c, f) }),
+		Match:    r.Seen(ctx).matched(func(c *model.Change) (bool, bool) { return matchNode(c, f) }),
 		Snapshot: r.Seen(ctx).snapshot(func(v View) []state.Walk { return []state.Walk{v.WalkNodes(f.Matches)} }),
 	}, q)
 }
 
 // WatchInstances streams the changes of the instances that match the filter.
-func (r *Registry) WatchInstances(ctx context.Context, f *muster.InstanceFilter, q watch.Request) (<-chan *muster.Event, error) {
+func (r *Registry) WatchInstances(ctx context.Context, f *model.InstanceFilter, q watch.Request) (<-chan *model.Event, error) {
 	if _, err := resolve(r.Seen(ctx).view(), f); err != nil {
 		return nil, err
 	}
 	// The filter's node is resolved for each change, because another node may later join under the same name.
-	present := func(v View) *muster.InstanceFilter {
+	present := func(v View) *model.InstanceFilter {
 		resolved, err := resolve(v, f)
 		if err != nil {
-			return &muster.InstanceFilter{NodeUID: goneNode}
+			return &model.InstanceFilter{NodeUID: goneNode}
 		}
 		return resolved
 	}
 	return r.Hub.Serve(ctx, watch.Spec{
-		Match:    r.Seen(ctx).matched(func(c *muster.Change) (bool, bool) { return matchInstance(c, present(r.View())) }),
+		Match:    r.Seen(ctx).matched(func(c *model.Change) (bool, bool) { return matchInstance(c, present(r.View())) }),
 		Snapshot: r.Seen(ctx).snapshot(func(v View) []state.Walk { return []state.Walk{v.WalkInstances(present(v).Matches)} }),
 	}, q)
 }
 
 // WatchServices streams the changes of the services that match the filter. Events have the health that the agent
 // reported; changes of a service's instance or node are events of those objects.
-func (r *Registry) WatchServices(ctx context.Context, f *muster.ServiceFilter, q watch.Request) (<-chan *muster.Event, error) {
+func (r *Registry) WatchServices(ctx context.Context, f *model.ServiceFilter, q watch.Request) (<-chan *model.Event, error) {
 	seen := r.Seen(ctx)
 	resolved, err := withInstanceID(seen.view(), f)
 	if err != nil {
@@ -150,15 +150,15 @@ func (r *Registry) WatchServices(ctx context.Context, f *muster.ServiceFilter, q
 	if _, err := serviceMatcher(seen.view(), resolved); err != nil {
 		return nil, err
 	}
-	matches := func(v View) func(*muster.Service) bool {
+	matches := func(v View) func(*model.Service) bool {
 		m, err := serviceMatcher(v, resolved)
 		if err != nil {
-			return func(*muster.Service) bool { return false }
+			return func(*model.Service) bool { return false }
 		}
 		return m
 	}
 	return r.Hub.Serve(ctx, watch.Spec{
-		Match: seen.matched(func(c *muster.Change) (bool, bool) { return matchService(c, matches(r.View())) }),
+		Match: seen.matched(func(c *model.Change) (bool, bool) { return matchService(c, matches(r.View())) }),
 		Snapshot: seen.snapshot(func(v View) []state.Walk {
 			return []state.Walk{v.WalkServices(matches(v))}
 		}),
@@ -171,7 +171,7 @@ func (r *Registry) WatchServices(ctx context.Context, f *muster.ServiceFilter, q
 
 // WatchHealth streams changes of health: the status of nodes, instances and services, and the conditions of the
 // cluster. With a filter by instance, it includes the changes of the instance's node.
-func (r *Registry) WatchHealth(ctx context.Context, f *muster.HealthFilter, q watch.Request) (<-chan *muster.Event, error) {
+func (r *Registry) WatchHealth(ctx context.Context, f *model.HealthFilter, q watch.Request) (<-chan *model.Event, error) {
 	seen := r.Seen(ctx)
 	h, err := seen.health(f)
 	if err != nil {
@@ -188,11 +188,11 @@ func (r *Registry) WatchHealth(ctx context.Context, f *muster.HealthFilter, q wa
 }
 
 // matched drops the changes that are outside of the caller's scope.
-func (s Seen) matched(match func(*muster.Change) (bool, bool)) func(*muster.Change) (bool, bool) {
+func (s Seen) matched(match func(*model.Change) (bool, bool)) func(*model.Change) (bool, bool) {
 	if s.sight.All() {
 		return match
 	}
-	return func(c *muster.Change) (bool, bool) {
+	return func(c *model.Change) (bool, bool) {
 		if !s.sight.SeesChange(s.r.View(), c) {
 			return false, false
 		}
@@ -201,14 +201,14 @@ func (s Seen) matched(match func(*muster.Change) (bool, bool)) func(*muster.Chan
 }
 
 // goneNode replaces the uid of a node that no longer exists. No instance is on it.
-const goneNode muster.NodeUID = "gone"
+const goneNode model.NodeUID = "gone"
 
 // snapshot returns a function that reads the present state, with which a subscription begins.
-func (s Seen) snapshot(walks func(View) []state.Walk) func() (muster.Position, func() (*muster.Change, bool)) {
-	return func() (muster.Position, func() (*muster.Change, bool)) {
+func (s Seen) snapshot(walks func(View) []state.Walk) func() (model.Position, func() (*model.Change, bool)) {
+	return func() (model.Position, func() (*model.Change, bool)) {
 		v := s.view()
 		rest := walks(v)
-		return v.Head(), func() (*muster.Change, bool) {
+		return v.Head(), func() (*model.Change, bool) {
 			for len(rest) > 0 {
 				if c, ok := rest[0](); ok {
 					return c, true

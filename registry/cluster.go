@@ -4,16 +4,16 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // ClusterHealth returns the status of the cluster, the number of nodes and instances by status, and the conditions that
 // hold.
-func (s Seen) ClusterHealth() *muster.ClusterHealth {
+func (s Seen) ClusterHealth() *model.ClusterHealth {
 	v, r := s.view(), s.r
-	nodes, instances := map[muster.NodeStatus]int{}, map[muster.InstanceStatus]int{}
-	why, inNodes := degradedReasons{}, []muster.NodeCondition{}
+	nodes, instances := map[model.NodeStatus]int{}, map[model.InstanceStatus]int{}
+	why, inNodes := degradedReasons{}, []model.NodeCondition{}
 	conditions := r.conditions(v)
 	why.conditions(conditions)
 	for n := range v.LiveNodes() {
@@ -25,35 +25,35 @@ func (s Seen) ClusterHealth() *muster.ClusterHealth {
 		instances[i.Status]++
 		why.instance(i)
 	}
-	h := &muster.ClusterHealth{
-		Status: muster.ClusterHealthy, DegradedBecause: why.list(), Revision: v.Head().Revision,
-		Nodes: tally(muster.NodeStatuses(), nodes), Instances: tally(muster.InstanceStatuses(), instances),
+	h := &model.ClusterHealth{
+		Status: model.ClusterHealthy, DegradedBecause: why.list(), Revision: v.Head().Revision,
+		Nodes: tally(model.NodeStatuses(), nodes), Instances: tally(model.InstanceStatuses(), instances),
 		Conditions: conditions, NodeConditions: inNodes, Brake: brake(v),
 	}
 	if r.Backups != nil {
 		h.LastBackup = r.Backups.Last()
 	}
 	if len(h.DegradedBecause) > 0 {
-		h.Status = muster.ClusterDegraded
+		h.Status = model.ClusterDegraded
 	}
 	return h
 }
 
-func tally[S ~string](order []S, counts map[S]int) []*muster.StatusCount {
-	out := []*muster.StatusCount{}
+func tally[S ~string](order []S, counts map[S]int) []*model.StatusCount {
+	out := []*model.StatusCount{}
 	for _, s := range order {
 		if n := counts[s]; n > 0 {
-			out = append(out, &muster.StatusCount{Status: string(s), Count: n})
+			out = append(out, &model.StatusCount{Status: string(s), Count: n})
 		}
 	}
 	return out
 }
 
 // conditions returns the conditions that hold: the stored ones, and those computed from the present situation.
-func (r *Registry) conditions(v View) []*muster.Condition {
-	out := []*muster.Condition{}
+func (r *Registry) conditions(v View) []*model.Condition {
+	out := []*model.Condition{}
 	for c := range v.Conditions() {
-		if c.Status == muster.Holds {
+		if c.Status == model.Holds {
 			out = append(out, c)
 		}
 	}
@@ -62,32 +62,32 @@ func (r *Registry) conditions(v View) []*muster.Condition {
 	}
 	since, listening := r.listeningSince()
 	if listening && time.Since(since) < r.opts.Liveness.UnhealthyAfter {
-		out = append(out, &muster.Condition{
-			Name: muster.StartupGrace, Status: muster.Holds, Since: state.Stamp(since),
+		out = append(out, &model.Condition{
+			Name: model.StartupGrace, Status: model.Holds, Since: state.Stamp(since),
 			Reason: fmt.Sprintf("the server has just started: no node becomes UNHEALTHY within the first %s",
 				r.opts.Liveness.UnhealthyAfter),
 		})
 	}
 	if err := r.Ready(); err != nil {
-		out = append(out, &muster.Condition{Name: muster.ReadOnly, Status: muster.Holds, Since: state.Stamp(r.opts.Now()), Reason: err.Error() + "; mutations are refused until then"})
+		out = append(out, &model.Condition{Name: model.ReadOnly, Status: model.Holds, Since: state.Stamp(r.opts.Now()), Reason: err.Error() + "; mutations are refused until then"})
 	}
 	if r.opts.Insecure != "" && listening {
-		out = append(out, &muster.Condition{
-			Name: muster.Insecure, Status: muster.Holds, Since: state.Stamp(since),
+		out = append(out, &model.Condition{
+			Name: model.Insecure, Status: model.Holds, Since: state.Stamp(since),
 			Reason: "--insecure: traffic to " + r.opts.Insecure +
 				" is not encrypted, so anyone on the network path can read access keys and use them",
 		})
 	}
 	if reason, since := r.feed.lost(r.opts.Now()); reason != "" {
-		out = append(out, &muster.Condition{Name: muster.FeedUnreachable, Status: muster.Holds, Since: state.Stamp(since), Reason: reason + "; lookups are answered from memory, and publishing is paused"})
+		out = append(out, &model.Condition{Name: model.FeedUnreachable, Status: model.Holds, Since: state.Stamp(since), Reason: reason + "; lookups are answered from memory, and publishing is paused"})
 	}
 	if r.Backups != nil {
 		if reason, since := r.Backups.Late(); reason != "" {
-			out = append(out, &muster.Condition{Name: muster.BackupLate, Status: muster.Holds, Since: state.Stamp(since), Reason: reason})
+			out = append(out, &model.Condition{Name: model.BackupLate, Status: model.Holds, Since: state.Stamp(since), Reason: reason})
 		}
 	}
 	out = append(out, volumeConditions(v, r.opts.Now())...)
-	for _, c := range []*muster.Condition{
+	for _, c := range []*model.Condition{
 		pauseCondition(v, r.opts.Now()), r.serversCondition(), r.filesCondition(v), r.disk.condition(),
 	} {
 		if c != nil {
@@ -97,22 +97,22 @@ func (r *Registry) conditions(v View) []*muster.Condition {
 	return append(out, r.flaws()...)
 }
 
-func (r *Registry) flaws() (out []*muster.Condition) {
+func (r *Registry) flaws() (out []*model.Condition) {
 	if r.Feed == nil {
 		return nil
 	}
 	if reason, since := r.Feed.Flaw(); reason != "" {
 		out = append(out,
-			&muster.Condition{Name: muster.FeedFlawed, Status: muster.Holds, Since: state.Stamp(since), Reason: reason})
+			&model.Condition{Name: model.FeedFlawed, Status: model.Holds, Since: state.Stamp(since), Reason: reason})
 	}
 	return out
 }
 
-func brake(v View) *muster.Condition {
-	if c := v.Condition(muster.Brake); c != nil {
+func brake(v View) *model.Condition {
+	if c := v.Condition(model.Brake); c != nil {
 		return c
 	}
-	return &muster.Condition{Name: muster.Brake, Status: muster.Clear, Reason: "it has never held"}
+	return &model.Condition{Name: model.Brake, Status: model.Clear, Reason: "it has never held"}
 }
 
 func (r *Registry) listeningSince() (time.Time, bool) {
@@ -122,12 +122,12 @@ func (r *Registry) listeningSince() (time.Time, bool) {
 }
 
 // ServerInfo returns the server's version, its settings for heartbeats, and the revisions that it can serve.
-func (r *Registry) ServerInfo() *muster.ServerInfo {
+func (r *Registry) ServerInfo() *model.ServerInfo {
 	m := r.View().Meta()
 	since, _ := r.listeningSince()
-	return &muster.ServerInfo{
+	return &model.ServerInfo{
 		Version: r.opts.Version, ClusterUID: m.ClusterUID, ClusterShortID: state.ShortID(m.ClusterUID),
-		Epoch: m.Epoch, Revision: m.Head.Revision, Cursor: muster.Cursor{Epoch: m.Epoch, Position: m.Head},
+		Epoch: m.Epoch, Revision: m.Head.Revision, Cursor: model.Cursor{Epoch: m.Epoch, Position: m.Head},
 		OldestRevision: r.Hub.Oldest().Revision, StartedAt: state.Stamp(since),
 		HeartbeatInterval: r.opts.Liveness.Interval,
 		UnhealthyAfter:    r.opts.Liveness.UnhealthyAfter, PruneAfter: r.opts.Liveness.PruneAfter,

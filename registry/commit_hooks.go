@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -20,14 +20,14 @@ func (h commitHooks) Settle(b *state.Batch) {
 }
 
 // Heard counts a registration or a report as a heartbeat.
-func (h commitHooks) Heard(nodes []muster.NodeUID) {
+func (h commitHooks) Heard(nodes []model.NodeUID) {
 	for _, uid := range nodes {
 		h.r.heard(uid)
 	}
 }
 
 // LastSeen returns the time of a node's last heartbeat since the server started, or zero when there was none.
-func (h commitHooks) LastSeen(uid muster.NodeUID) time.Time { return h.r.beats.seen(uid) }
+func (h commitHooks) LastSeen(uid model.NodeUID) time.Time { return h.r.beats.seen(uid) }
 
 // Reload loads the state from the database again. Keys may have been revoked in the meantime, so it also calls
 // KeysChanged.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
 	"github.com/muster-cloud/muster/registry/watch"
@@ -40,7 +40,7 @@ func hold(t *testing.T) (w *world, release func()) {
 	return w, release
 }
 
-func (p *poisoned) Commit(ctx context.Context, b *muster.Batch) error {
+func (p *poisoned) Commit(ctx context.Context, b *model.Batch) error {
 	p.once.Do(func() {
 		close(p.entered)
 		<-p.held
@@ -59,7 +59,7 @@ func TestCommit_APoisonRequestHarmsOnlyItself(t *testing.T) {
 	results := make([]error, 20)
 	for k := range results {
 		wait.Go(func() {
-			in := launch(muster.Nano)
+			in := launch(model.Nano)
 			in.Name, in.Queue = fmt.Sprintf("fine-%d", k), true
 			if k == 7 {
 				in.Name = "poison"
@@ -75,13 +75,13 @@ func TestCommit_APoisonRequestHarmsOnlyItself(t *testing.T) {
 			t.Errorf("request %d: %v", k, err)
 		}
 	}
-	if got := muster.CodeOf(results[7]); got != muster.Internal {
+	if got := model.CodeOf(results[7]); got != model.Internal {
 		t.Errorf("the poison got %s", got)
 	}
 	if s := w.Stats(); s.Splits != 1 {
 		t.Errorf("%d splits, want 1: the poison was not in a batch with others", s.Splits)
 	}
-	c, err := w.Instances(nil, muster.PageInput{})
+	c, err := w.Instances(nil, model.PageInput{})
 	if err != nil || c.TotalCount() != len(results)-1 {
 		t.Errorf("%d instances, %v", c.TotalCount(), err)
 	}
@@ -123,16 +123,16 @@ func TestCommit_FaultAtEachPoint(t *testing.T) {
 	for _, c := range []struct {
 		point    store.Point
 		verify   error // what reading the counter afterwards meets
-		code     muster.Code
+		code     model.Code
 		happened bool
 		reloads  int64
 	}{
-		{store.BeforeWrite, nil, muster.Unavailable, false, 0},
-		{store.BeforeCommit, nil, muster.Unavailable, false, 0},
-		{store.DuringCommit, nil, muster.Unavailable, false, 0},
+		{store.BeforeWrite, nil, model.Unavailable, false, 0},
+		{store.BeforeCommit, nil, model.Unavailable, false, 0},
+		{store.DuringCommit, nil, model.Unavailable, false, 0},
 		{store.AfterCommit, nil, "", true, 0},
-		{store.AfterCommit, errors.New("no answer"), muster.Unavailable, true, 1},
-		{store.DuringCommit, errors.New("no answer"), muster.Unavailable, false, 1},
+		{store.AfterCommit, errors.New("no answer"), model.Unavailable, true, 1},
+		{store.DuringCommit, errors.New("no answer"), model.Unavailable, false, 1},
 	} {
 		t.Run(fmt.Sprintf("%s, then %v", c.point, c.verify), func(t *testing.T) {
 			var armed atomic.Bool
@@ -143,18 +143,18 @@ func TestCommit_FaultAtEachPoint(t *testing.T) {
 				case p == store.Verify:
 					return c.verify
 				case p == c.point:
-					return muster.Errorf(muster.Unavailable, "fault at %s", p)
+					return model.Errorf(model.Unavailable, "fault at %s", p)
 				}
 				return nil
 			}})
 			w.join(t, "n1", 4, 4096)
 			followed := follow(t, w)
 			armed.Store(true)
-			in := launch(muster.Nano)
+			in := launch(model.Nano)
 			in.RequestID = "r1"
 			_, _, err := w.LaunchInstance(ctx, in)
 			armed.Store(false)
-			if muster.CodeOf(err) != c.code {
+			if model.CodeOf(err) != c.code {
 				t.Fatalf("launch: %v, want code %q", err, c.code)
 			}
 			eventually(t, "mutations are taken again", func() bool { return w.Ready() == nil })
@@ -168,7 +168,7 @@ func TestCommit_FaultAtEachPoint(t *testing.T) {
 			if again := w.launch(t, in); again.ID != "i-1" {
 				t.Errorf("the retry made %s, want i-1", again.ID)
 			}
-			w.launch(t, launch(muster.Nano))
+			w.launch(t, launch(model.Nano))
 			want := "1 2 3"
 			eventually(t, "the watcher has every change once", func() bool { return followed() == want })
 		})
@@ -181,8 +181,8 @@ func follow(t *testing.T, w *world) func() string {
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
 	epoch := w.ServerInfo().Epoch
-	events, err := w.hub.Serve(ctx, watch.Spec{Match: func(*muster.Change) (bool, bool) { return true, false }},
-		watch.Request{Since: &muster.Cursor{Epoch: epoch}})
+	events, err := w.hub.Serve(ctx, watch.Spec{Match: func(*model.Change) (bool, bool) { return true, false }},
+		watch.Request{Since: &model.Cursor{Epoch: epoch}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,7 +190,7 @@ func follow(t *testing.T, w *world) func() string {
 	var revisions []string
 	go func() {
 		for e := range events {
-			if e.Type == muster.EventChange {
+			if e.Type == model.EventChange {
 				mu.Lock()
 				revisions = append(revisions, fmt.Sprint(e.Revision))
 				mu.Unlock()
@@ -214,7 +214,7 @@ func TestCommit_ACallerThatLeavesRollsNothingBack(t *testing.T) {
 	}()
 	eventually(t, "the request waits", func() bool { return w.Stats().Queued == 1 })
 	cancel()
-	wantCode(t, <-left, muster.Unavailable)
+	wantCode(t, <-left, model.Unavailable)
 	release()
 	eventually(t, "the node is there all the same", func() bool { return w.Node("n2") != nil })
 }
@@ -223,5 +223,5 @@ func TestCommit_NothingIsTakenAfterTheEnd(t *testing.T) {
 	w := open(t, setup{})
 	w.stop()
 	_, err := w.RegisterNode(ctx, nodeInput("n1", 2, 1024))
-	wantCode(t, err, muster.Unavailable)
+	wantCode(t, err, model.Unavailable)
 }

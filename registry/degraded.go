@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // namedObjects is the number of objects that a reason names. It counts the others.
@@ -18,7 +18,7 @@ type degradedReasons struct {
 
 // degradedReason is a reason with the kind of its objects, or of a condition without objects.
 type degradedReason struct {
-	muster.DegradedReason
+	model.DegradedReason
 	kind string
 }
 
@@ -38,7 +38,7 @@ func (d *degradedReasons) add(kind, code string, objects ...string) {
 		}
 	}
 	if reason == nil {
-		reason = &degradedReason{muster.DegradedReason{Code: code, Objects: []string{}}, kind}
+		reason = &degradedReason{model.DegradedReason{Code: code, Objects: []string{}}, kind}
 		d.found = append(d.found, reason)
 	}
 	reason.Count += len(objects)
@@ -50,10 +50,10 @@ func (d *degradedReasons) add(kind, code string, objects ...string) {
 // conditions adds the conditions of the cluster. Four of them leave it HEALTHY: STARTUP_GRACE ends by itself, an
 // operator chose INSECURE, the instances that RESTORED leaves to adopt count as UNKNOWN, and VOLUME_BACKUP_SLOW only
 // warns of a failure to come.
-func (d *degradedReasons) conditions(all []*muster.Condition) {
+func (d *degradedReasons) conditions(all []*model.Condition) {
 	for _, c := range all {
 		switch c.Name {
-		case muster.StartupGrace, muster.Insecure, muster.Restored, muster.VolumeBackupSlow:
+		case model.StartupGrace, model.Insecure, model.Restored, model.VolumeBackupSlow:
 		default:
 			d.add(ofCluster, string(c.Name))
 		}
@@ -61,14 +61,14 @@ func (d *degradedReasons) conditions(all []*muster.Condition) {
 }
 
 // node adds a node that is UNHEALTHY, and its conditions except notices.
-func (d *degradedReasons) node(n *muster.Node) {
-	if n.Status == muster.Unhealthy {
+func (d *degradedReasons) node(n *model.Node) {
+	if n.Status == model.Unhealthy {
 		d.add(ofNodes, string(n.Status), string(n.ID))
 	}
 	for _, c := range n.Conditions {
 		switch {
 		case c.Notice:
-		case c.Object != "" && c.Code != muster.MissingVolume: // muster why does not explain volumes
+		case c.Object != "" && c.Code != model.MissingVolume: // muster why does not explain volumes
 			d.add(ofCondition, c.Code, c.Object)
 		default:
 			d.add(ofCondition, c.Code, string(n.ID))
@@ -77,16 +77,16 @@ func (d *degradedReasons) node(n *muster.Node) {
 }
 
 // instance adds an instance that failed, is lost or is not in the registry.
-func (d *degradedReasons) instance(i *muster.Instance) {
+func (d *degradedReasons) instance(i *model.Instance) {
 	switch i.Status {
-	case muster.Failed, muster.Lost, muster.Unknown:
+	case model.Failed, model.Lost, model.Unknown:
 		d.add(ofInstances, string(i.Status), string(i.ID))
 	}
 }
 
 // list returns the reasons with their messages.
-func (d *degradedReasons) list() []muster.DegradedReason {
-	out := make([]muster.DegradedReason, len(d.found))
+func (d *degradedReasons) list() []model.DegradedReason {
+	out := make([]model.DegradedReason, len(d.found))
 	for k, r := range d.found {
 		out[k] = r.DegradedReason
 		out[k].Message = r.message()

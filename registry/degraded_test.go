@@ -5,25 +5,25 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestClusterHealth_NamesWhatMakesItDegraded(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 8, 8192)
-		statuses := map[muster.InstanceID]muster.InstanceStatus{}
+		statuses := map[model.InstanceID]model.InstanceStatus{}
 		for k := range 8 {
-			status := muster.Failed
+			status := model.Failed
 			if k == 0 {
-				status = muster.Running
+				status = model.Running
 			}
-			statuses[w.launch(t, launch(muster.Nano)).ID] = status
+			statuses[w.launch(t, launch(model.Nano)).ID] = status
 		}
-		want := func(when string, want ...muster.DegradedReason) {
+		want := func(when string, want ...model.DegradedReason) {
 			t.Helper()
 			synctest.Wait()
 			h := w.ClusterHealth()
-			if (h.Status == muster.ClusterDegraded) != (len(want) > 0) {
+			if (h.Status == model.ClusterDegraded) != (len(want) > 0) {
 				t.Errorf("%s the cluster is %s", when, h.Status)
 			}
 			if !slices.EqualFunc(h.DegradedBecause, want, sameReason) {
@@ -32,28 +32,28 @@ func TestClusterHealth_NamesWhatMakesItDegraded(t *testing.T) {
 		}
 		want("when all is well")
 		w.report(t, n, 1, statuses)
-		failed := muster.DegradedReason{
+		failed := model.DegradedReason{
 			Code: "FAILED", Objects: []string{"i-2", "i-3", "i-4", "i-5", "i-6"}, Count: 7,
 			Message: "instances i-2, i-3, i-4, i-5, i-6 and 2 more are FAILED",
 		}
 		want("with failed instances", failed)
-		conditions := []muster.NodeConditionInput{
+		conditions := []model.NodeConditionInput{
 			{Code: "OUT_OF_MEMORY", Object: "i-1", Message: "killed"},
 			{Code: "DISK_FULL", Message: "full"},
 			{Code: "UNITS_FAILED", Object: "i-1", Message: "units", Notice: true},
 		}
-		beat := muster.HeartbeatInput{UID: n.UID, Incarnation: 1, Conditions: &conditions}
+		beat := model.HeartbeatInput{UID: n.UID, Incarnation: 1, Conditions: &conditions}
 		if _, err := w.Heartbeat(ctx, beat); err != nil {
 			t.Fatal(err)
 		}
-		one := func(code, object string) muster.DegradedReason {
+		one := func(code, object string) model.DegradedReason {
 			message := "condition " + code + " of " + object
-			return muster.DegradedReason{Code: code, Objects: []string{object}, Count: 1, Message: message}
+			return model.DegradedReason{Code: code, Objects: []string{object}, Count: 1, Message: message}
 		}
 		want("with conditions of a node", one("DISK_FULL", "n1"), one("OUT_OF_MEMORY", "i-1"), failed)
 	})
 }
 
-func sameReason(a, b muster.DegradedReason) bool {
+func sameReason(a, b model.DegradedReason) bool {
 	return a.Code == b.Code && a.Count == b.Count && a.Message == b.Message && slices.Equal(a.Objects, b.Objects)
 }

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -42,7 +42,7 @@ type Checkpointer interface {
 // Backups reports the state of backups.
 type Backups interface {
 	// Last returns the last completed backup, or nil when there is none.
-	Last() *muster.Backup
+	Last() *model.Backup
 	// Late returns why scheduled backups are late, and since when. The reason is empty when they are not late or not
 	// scheduled.
 	Late() (reason string, since time.Time)
@@ -50,15 +50,15 @@ type Backups interface {
 
 // DiskChecker is a Store that can check the disk it writes to.
 type DiskChecker interface {
-	CheckDisk(ctx context.Context) (muster.Disk, error)
+	CheckDisk(ctx context.Context) (model.Disk, error)
 }
 
 // History reads the change log and the audit.
 type History interface {
-	ChangesAfter(ctx context.Context, after int64, limit int) ([]*muster.Change, error)
-	ChangesOfAfter(ctx context.Context, objectID string, after int64, limit int) ([]*muster.Change, error)
-	LastChanges(ctx context.Context, objectIDs []string, n int) (map[string][]*muster.Change, error)
-	AuditBefore(ctx context.Context, f *muster.AuditFilter, before int64, limit int) ([]*muster.AuditEntry, error)
+	ChangesAfter(ctx context.Context, after int64, limit int) ([]*model.Change, error)
+	ChangesOfAfter(ctx context.Context, objectID string, after int64, limit int) ([]*model.Change, error)
+	LastChanges(ctx context.Context, objectIDs []string, n int) (map[string][]*model.Change, error)
+	AuditBefore(ctx context.Context, f *model.AuditFilter, before int64, limit int) ([]*model.AuditEntry, error)
 }
 
 // Agents calls the agents of nodes. Calls may fail: the next heartbeat makes up for a lost one.
@@ -66,5 +66,5 @@ type Agents interface {
 	// Nudge informs the agent that the desired revision of its node has changed.
 	Nudge(ctx context.Context, n Nudge) error
 	// Identify returns the uid and the incarnation of the agent that answers at the node's address.
-	Identify(ctx context.Context, n *muster.Node) (muster.NodeUID, int64, error)
+	Identify(ctx context.Context, n *model.Node) (model.NodeUID, int64, error)
 }

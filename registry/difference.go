@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -17,8 +17,8 @@ const differenceEdge = "difference:"
 // Difference returns a page of the objects that differ between two moments, in order of their ids in the change log.
 // Without to, it compares with the present.
 func (r *Registry) Difference(
-	ctx context.Context, from muster.Moment, to *muster.Moment, page muster.PageInput,
-) (*muster.DifferenceConnection, error) {
+	ctx context.Context, from model.Moment, to *model.Moment, page model.PageInput,
+) (*model.DifferenceConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func (r *Registry) Difference(
 	if err != nil {
 		return nil, err
 	}
-	present := muster.Moment{Cursor: &muster.Cursor{Epoch: r.View().Meta().Epoch, Position: r.Hub.Head()}}
+	present := model.Moment{Cursor: &model.Cursor{Epoch: r.View().Meta().Epoch, Position: r.Hub.Head()}}
 	b, err := r.pastAt(ctx, "to.", *cmp.Or(to, &present))
 	if err != nil {
 		return nil, err
@@ -39,15 +39,15 @@ func (r *Registry) Difference(
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(a.newest)), maps.Keys(b.newest))
 	slices.Sort(ids)
 	scope := state.ScopeOf(ctx)
-	c := &muster.DifferenceConnection{Edges: []*muster.DifferenceEdge{}}
-	c.PageInfo = &muster.PageInfo{HasPreviousPage: after != ""}
+	c := &model.DifferenceConnection{Edges: []*model.DifferenceEdge{}}
+	c.PageInfo = &model.PageInfo{HasPreviousPage: after != ""}
 	for _, id := range slices.Compact(ids) {
 		switch d := differ(a.seen(scope, id), b.seen(scope, id)); {
 		case d == nil:
 			continue
 		case id <= after:
 		case len(c.Edges) < limit:
-			c.Edges = append(c.Edges, &muster.DifferenceEdge{Cursor: edge(differenceEdge + id), Node: d})
+			c.Edges = append(c.Edges, &model.DifferenceEdge{Cursor: edge(differenceEdge + id), Node: d})
 		default:
 			c.PageInfo.HasNextPage = true
 		}
@@ -60,7 +60,7 @@ func (r *Registry) Difference(
 }
 
 // seen returns the newest change of an object, or nil when the object did not exist or is outside of the scope.
-func (p *past) seen(scope state.Scope, id string) *muster.Change {
+func (p *past) seen(scope state.Scope, id string) *model.Change {
 	if c := p.newest[id]; c != nil && (scope.All() || scope.SeesChange(p.commits.Snapshot(), c)) {
 		return c
 	}
@@ -68,16 +68,16 @@ func (p *past) seen(scope state.Scope, id string) *muster.Change {
 }
 
 // differ compares two versions of an object. It returns nil when they are equal.
-func differ(before, after *muster.Change) *muster.Difference {
-	d := &muster.Difference{Kind: muster.DifferenceChanged, Before: before, After: after}
+func differ(before, after *model.Change) *model.Difference {
+	d := &model.Difference{Kind: model.DifferenceChanged, Before: before, After: after}
 	switch {
 	case before == nil && after == nil, before != nil && after != nil && before.Revision == after.Revision:
 		return nil
 	case before == nil:
-		d.Kind = muster.DifferenceAdded
+		d.Kind = model.DifferenceAdded
 		return d
 	case after == nil:
-		d.Kind = muster.DifferenceDeleted
+		d.Kind = model.DifferenceDeleted
 		return d
 	}
 	old, now := flatten(before.Object), flatten(after.Object)
@@ -85,7 +85,7 @@ func differ(before, after *muster.Change) *muster.Difference {
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		if old[name] != now[name] && name != "revision" && name != "desiredRevision" {
-			d.Fields = append(d.Fields, muster.FieldChange{Field: name, From: old[name], To: now[name]})
+			d.Fields = append(d.Fields, model.FieldChange{Field: name, From: old[name], To: now[name]})
 		}
 	}
 	if len(d.Fields) == 0 {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -14,13 +14,13 @@ import (
 // when the disk is full or fails.
 type diskState struct {
 	mu      sync.Mutex
-	disk    muster.Disk
-	problem muster.ConditionName // empty: none
+	disk    model.Disk
+	problem model.ConditionName // empty: none
 	since   time.Time
 }
 
 // Disk returns the newest check of the disk that stores the state, or a zero value before the first check.
-func (r *Registry) Disk() muster.Disk {
+func (r *Registry) Disk() model.Disk {
 	r.disk.mu.Lock()
 	defer r.disk.mu.Unlock()
 	return r.disk.disk
@@ -55,16 +55,16 @@ func (r *Registry) watchDisk(ctx context.Context) error {
 }
 
 // update stores a check. It returns the condition that begins with it, or whether a condition ended.
-func (s *diskState) update(d muster.Disk, now time.Time) (begun *muster.Condition, ended bool) {
+func (s *diskState) update(d model.Disk, now time.Time) (begun *model.Condition, ended bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.problem
 	s.disk, s.problem = d, ""
 	switch {
 	case d.Failure != "":
-		s.problem = muster.DiskFailed
+		s.problem = model.DiskFailed
 	case d.Low():
-		s.problem = muster.DiskLow
+		s.problem = model.DiskLow
 	}
 	if s.problem == before {
 		return nil, false
@@ -73,7 +73,7 @@ func (s *diskState) update(d muster.Disk, now time.Time) (begun *muster.Conditio
 	return s.conditionLocked(), s.problem == ""
 }
 
-func (r *Registry) logDisk(begun *muster.Condition, ended bool) {
+func (r *Registry) logDisk(begun *model.Condition, ended bool) {
 	d := r.Disk()
 	switch {
 	case begun != nil:
@@ -84,19 +84,19 @@ func (r *Registry) logDisk(begun *muster.Condition, ended bool) {
 	}
 }
 
-func (s *diskState) condition() *muster.Condition {
+func (s *diskState) condition() *model.Condition {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.conditionLocked()
 }
 
-func (s *diskState) conditionLocked() *muster.Condition {
+func (s *diskState) conditionLocked() *model.Condition {
 	if s.problem == "" {
 		return nil
 	}
 	room := fmt.Sprintf("%s of %s left", size(s.disk.Free), size(s.disk.Size))
-	c := &muster.Condition{Name: s.problem, Status: muster.Holds, Since: s.since}
-	if s.problem == muster.DiskFailed {
+	c := &model.Condition{Name: s.problem, Status: model.Holds, Since: s.since}
+	if s.problem == model.DiskFailed {
 		c.Reason = fmt.Sprintf("%s (%s); mutations are refused until then, and instances and services continue",
 			s.disk.Failure, room)
 		return c

@@ -5,25 +5,25 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // DrainNode cordons a node and waits until its instances end. Apps move their replicas away. At the deadline it stops
 // the remaining instances. Each step is a change of the node: draining, deadline passed, drained. Draining again moves
 // the deadline. UncordonNode cancels the drain, and does not start instances again.
-func (r *Registry) DrainNode(ctx context.Context, in muster.DrainNodeInput) (*muster.Node, int64, error) {
-	if err := muster.CheckText("reason", in.Reason, muster.MaxReasonBytes); err != nil {
+func (r *Registry) DrainNode(ctx context.Context, in model.DrainNodeInput) (*model.Node, int64, error) {
+	if err := model.CheckText("reason", in.Reason, model.MaxReasonBytes); err != nil {
 		return nil, 0, err
 	}
 	if in.Deadline != nil && *in.Deadline < 0 {
-		return nil, 0, muster.InvalidField("deadline",
+		return nil, 0, model.InvalidField("deadline",
 			"%s is in the past; use a duration such as 10m, or 0s to stop all instances now", *in.Deadline)
 	}
-	return r.changeNode(ctx, in.ID, func(_ View, w *Writes, n *muster.Node) (*muster.Node, error) {
+	return r.changeNode(ctx, in.ID, func(_ View, w *Writes, n *model.Node) (*model.Node, error) {
 		now := state.Stamp(r.opts.Now())
 		after := n.Clone()
-		after.Schedulable, after.Drain = false, &muster.Drain{Since: now}
+		after.Schedulable, after.Drain = false, &model.Drain{Since: now}
 		if n.Drain != nil {
 			after.Drain.Since = n.Drain.Since
 		}
@@ -43,8 +43,8 @@ func (r *Registry) DrainNode(ctx context.Context, in muster.DrainNodeInput) (*mu
 
 // drainStep is a node whose drain is complete or has reached its deadline.
 type drainStep struct {
-	node *muster.Node
-	busy []*muster.Instance // instances that still run there
+	node *model.Node
+	busy []*model.Instance // instances that still run there
 }
 
 // drainSteps returns the drains that are complete or have reached their deadline.
@@ -55,8 +55,8 @@ func drainSteps(v View, now time.Time) (due []drainStep) {
 		}
 		d := drainStep{node: n}
 		for i := range v.InstancesOn(n.UID) {
-			awaited := !n.Drain.Removes || n.Status == muster.Healthy && replicaIn(v, i) != nil
-			if i.Reserved && i.Status != muster.Unknown && awaited {
+			awaited := !n.Drain.Removes || n.Status == model.Healthy && replicaIn(v, i) != nil
+			if i.Reserved && i.Status != model.Unknown && awaited {
 				d.busy = append(d.busy, i)
 			}
 		}
@@ -75,7 +75,7 @@ func (r *Registry) drainStep(v View, w *Writes, d drainStep, now time.Time) {
 	after.Drain = &drain
 	if len(d.busy) == 0 && drain.Removes {
 		after.Drain = nil
-		r.takeOut(v, w, after, muster.Removed, "removed after its replicas had moved")
+		r.takeOut(v, w, after, model.Removed, "removed after its replicas had moved")
 		return
 	}
 	if len(d.busy) == 0 {
@@ -87,7 +87,7 @@ func (r *Registry) drainStep(v View, w *Writes, d drainStep, now time.Time) {
 	drain.Stopping = true
 	w.Node(after, fmt.Sprintf("the drain's deadline has passed: stopping the remaining instances (%d)", len(d.busy)))
 	for _, i := range d.busy {
-		if i.Status != muster.Running && i.Status != muster.Provisioning {
+		if i.Status != model.Running && i.Status != model.Provisioning {
 			continue // it is ending already
 		}
 		r.stop(v, w, i, "its node is drained")
@@ -95,19 +95,19 @@ func (r *Registry) drainStep(v View, w *Writes, d drainStep, now time.Time) {
 }
 
 // drains reports whether clients may have looked the service up. It must then continue for DrainFor before it ends.
-func drains(s *muster.Service, i *muster.Instance) bool {
-	return s.Status == muster.ServiceRunning && mayHaveClients(s) &&
-		s.DrainFor > 0 && i != nil && i.Status == muster.Running
+func drains(s *model.Service, i *model.Instance) bool {
+	return s.Status == model.ServiceRunning && mayHaveClients(s) &&
+		s.DrainFor > 0 && i != nil && i.Status == model.Running
 }
 
 // mayHaveClients reports whether the service has or had entries in the discovery feed, or a share of its app's port.
-func mayHaveClients(s *muster.Service) bool {
+func mayHaveClients(s *model.Service) bool {
 	return len(s.RegisterWhenStable) > 0 && !s.NeverPublished || s.SharedPort() != "" && s.Replica.Serving
 }
 
 // drainService returns until when a service continues that is to stop or restart, or nil when it ends at once. Another
 // order during the drain does not extend it.
-func drainService(s *muster.Service, i *muster.Instance, now time.Time) *time.Time {
+func drainService(s *model.Service, i *model.Instance, now time.Time) *time.Time {
 	switch until := ahead(s.DrainUntil, now); {
 	case drains(s, i):
 		return new(now.Add(s.DrainFor))
@@ -120,7 +120,7 @@ func drainService(s *muster.Service, i *muster.Instance, now time.Time) *time.Ti
 
 // drainInstance returns until when an instance continues that is to stop or restart: the latest time of its services,
 // or nil when it ends at once.
-func (r *Registry) drainInstance(v View, i *muster.Instance) *time.Time {
+func (r *Registry) drainInstance(v View, i *model.Instance) *time.Time {
 	now := state.Stamp(r.opts.Now())
 	var until *time.Time
 	for _, s := range v.ServicesOf(i.ID) {

@@ -6,33 +6,33 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // PlanDrain returns what a drain would do with each instance that runs on a node. It changes nothing.
-func (r *Registry) PlanDrain(ctx context.Context, id string) ([]*muster.Move, error) {
-	if err := muster.CheckID("id", id); err != nil {
+func (r *Registry) PlanDrain(ctx context.Context, id string) ([]*model.Move, error) {
+	if err := model.CheckID("id", id); err != nil {
 		return nil, err
 	}
 	seen := r.Seen(ctx).Node(id)
 	if seen == nil {
 		return nil, noNode(id)
 	}
-	moves := []*muster.Move{}
+	moves := []*model.Move{}
 	err := r.commits.Try(func(v View, w *Writes) error {
 		cordoned := seen.Clone()
 		if cordoned.Schedulable = false; v.LiveNode(string(seen.UID)) == nil {
 			return noNode(id)
 		}
 		w.Node(cordoned, "planned")
-		placers := map[muster.AppID]*placer{}
+		placers := map[model.AppID]*placer{}
 		for i := range v.InstancesOn(seen.UID) {
 			s := replicaIn(v, i)
-			if !i.Reserved || i.Status == muster.Unknown || s != nil && isEnding(s, i) {
+			if !i.Reserved || i.Status == model.Unknown || s != nil && isEnding(s, i) {
 				continue
 			}
-			m := &muster.Move{Instance: i.ID, Name: i.Name, Action: muster.MoveStay, Reason: "it belongs to no app"}
+			m := &model.Move{Instance: i.ID, Name: i.Name, Action: model.MoveStay, Reason: "it belongs to no app"}
 			if moves = append(moves, m); s == nil {
 				continue
 			}
@@ -53,9 +53,9 @@ func (r *Registry) PlanDrain(ctx context.Context, id string) ([]*muster.Move, er
 }
 
 // planMove starts the replacement of a replica on a drained node, and records the outcome in out.
-func (p *placer) planMove(v View, w *Writes, s *muster.Service, out *muster.Move) error {
+func (p *placer) planMove(v View, w *Writes, s *model.Service, out *model.Move) error {
 	a, release := p.app, v.Release(p.app.ID, s.Replica.Release)
-	out.App = muster.AppPath(a.Project, a.Name)
+	out.App = model.AppPath(a.Project, a.Name)
 	switch {
 	case s.Replica.Number == 0:
 		out.Reason = "it runs the beforeDeploy of its app, and ends by itself"
@@ -73,17 +73,17 @@ func (p *placer) planMove(v View, w *Writes, s *muster.Service, out *muster.Move
 			out.Reason = "no other node fits: " + refusal
 			return errors.New(refusal)
 		}
-		if out.Action, out.Node, out.Reason = muster.MoveReplica, n.ID, ""; a.Rollout.Surge == 0 {
-			out.Action = muster.MoveStopFirst
+		if out.Action, out.Node, out.Reason = model.MoveReplica, n.ID, ""; a.Rollout.Surge == 0 {
+			out.Action = model.MoveStopFirst
 		}
 	}
 	return nil
 }
 
 // replicaIn returns the service for which an app has launched an instance, or nil.
-func replicaIn(v View, i *muster.Instance) *muster.Service {
+func replicaIn(v View, i *model.Instance) *model.Service {
 	services := v.ServicesOf(i.ID)
-	if k := slices.IndexFunc(services, func(s *muster.Service) bool { return s.Replica != nil }); k >= 0 {
+	if k := slices.IndexFunc(services, func(s *model.Service) bool { return s.Replica != nil }); k >= 0 {
 		return services[k]
 	}
 	return nil
@@ -91,30 +91,30 @@ func replicaIn(v View, i *muster.Instance) *muster.Service {
 
 // RetireNode is RemoveNode that first drains the replicas of a HEALTHY node. The returned node is then not removed yet,
 // and UncordonNode cancels the removal. CONFLICT: a replica cannot move.
-func (r *Registry) RetireNode(ctx context.Context, id string) (*muster.Node, int64, error) {
+func (r *Registry) RetireNode(ctx context.Context, id string) (*model.Node, int64, error) {
 	moves, err := r.PlanDrain(ctx, id)
 	if err != nil {
 		return nil, 0, err
 	}
-	return r.changeNode(ctx, id, func(v View, w *Writes, n *muster.Node) (*muster.Node, error) {
+	return r.changeNode(ctx, id, func(v View, w *Writes, n *model.Node) (*model.Node, error) {
 		var stuck []string
 		for _, m := range moves {
-			if i := v.Instance(m.Instance); i != nil && replicaIn(v, i) != nil && m.Action == muster.MoveStay {
+			if i := v.Instance(m.Instance); i != nil && replicaIn(v, i) != nil && m.Action == model.MoveStay {
 				stuck = append(stuck, strings.TrimSuffix(m.Name+": "+m.Reason, ": "))
 			}
 		}
-		replicas := func(i *muster.Instance) bool { return i.Reserved && replicaIn(v, i) != nil }
-		name := muster.PrincipalOf(ctx).Name
+		replicas := func(i *model.Instance) bool { return i.Reserved && replicaIn(v, i) != nil }
+		name := model.PrincipalOf(ctx).Name
 		switch {
-		case n.Status != muster.Healthy || count(state.Where(v.InstancesOn(n.UID), replicas)) == 0:
-			return r.takeOut(v, w, n, muster.Removed, "removed by "+name), nil
+		case n.Status != model.Healthy || count(state.Where(v.InstancesOn(n.UID), replicas)) == 0:
+			return r.takeOut(v, w, n, model.Removed, "removed by "+name), nil
 		case len(stuck) > 0:
-			return nil, muster.Errorf(muster.Conflict, "not all replicas of %s can move (%s): see muster node drain "+
+			return nil, model.Errorf(model.Conflict, "not all replicas of %s can move (%s): see muster node drain "+
 				"%[1]s --plan, or remove the node at once with --force",
 				n.ID, strings.Join(stuck[:min(len(stuck), 3)], "; "))
 		}
 		after := n.Clone()
-		after.Schedulable, after.Drain = false, &muster.Drain{Since: state.Stamp(r.opts.Now()), Removes: true}
+		after.Schedulable, after.Drain = false, &model.Drain{Since: state.Stamp(r.opts.Now()), Removes: true}
 		w.Node(after, name+" removes it when its replicas have moved")
 		return after, nil
 	})

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // drains is what the node is told of how much longer things go on: the instance, and its services.
@@ -23,22 +23,22 @@ func (h *host) drains(t *testing.T) (instance time.Duration, services []time.Dur
 }
 
 // deployTwo deploys two services into the instance that are in the feed, and one that nobody looks up.
-func (h *host) deployTwo(t *testing.T) (quick, slow *muster.Service) {
+func (h *host) deployTwo(t *testing.T) (quick, slow *model.Service) {
 	t.Helper()
-	named := func(name string, port int, drain time.Duration) func(*muster.DeployServiceInput) {
-		return func(in *muster.DeployServiceInput) { in.Name, in.Port, in.DrainFor = name, port, &drain }
+	named := func(name string, port int, drain time.Duration) func(*model.DeployServiceInput) {
+		return func(in *model.DeployServiceInput) { in.Name, in.Port, in.DrainFor = name, port, &drain }
 	}
 	quick, slow = registered(t, h, named("quick", 80, 2*time.Second)), registered(t, h, named("slow", 81, 7*time.Second))
 	alone := h.deploy(t, named("alone", 82, time.Minute))
-	h.tell(t, muster.Running, said(quick, muster.ServiceRunning, muster.HealthOK), said(slow, muster.ServiceRunning, muster.HealthOK),
-		said(alone, muster.ServiceRunning, muster.HealthOK))
+	h.tell(t, model.Running, said(quick, model.ServiceRunning, model.HealthOK), said(slow, model.ServiceRunning, model.HealthOK),
+		said(alone, model.ServiceRunning, model.HealthOK))
 	wantEntries(t, h.world, "quick", 1)
 	wantEntries(t, h.world, "slow", 1)
 	return quick, slow
 }
 
 // awaitEntry waits until a service is published.
-func (h *host) awaitEntry(t *testing.T, s *muster.Service) {
+func (h *host) awaitEntry(t *testing.T, s *model.Service) {
 	t.Helper()
 	eventually(t, "the entry of "+s.Name, func() bool { return len(entries(t, h.world, s.Name)) > 0 })
 }
@@ -51,7 +51,7 @@ func orders() map[string]func(h *host) error {
 		"restart":   func(h *host) error { _, _, err := h.RestartInstance(ctx, h.instance.ID); return err },
 		"terminate": func(h *host) error { _, _, err := h.TerminateInstance(ctx, h.instance.ID); return err },
 		"drain of the node": func(h *host) error {
-			_, _, err := h.DrainNode(ctx, muster.DrainNodeInput{ID: "n1", Deadline: &now})
+			_, _, err := h.DrainNode(ctx, model.DrainNodeInput{ID: "n1", Deadline: &now})
 			time.Sleep(time.Second) // of the sweep
 			return err
 		},
@@ -81,7 +81,7 @@ func TestInstance_DrainsAsLongAsTheLastOfItsServices(t *testing.T) {
 				wantEntries(t, h.world, "quick", 0) // 2 s later
 				wantEntries(t, h.world, "slow", 0)
 				_, changes := replay(t, h.world, h.View().Meta().Head.Revision)
-				last := changes[slices.IndexFunc(changes, func(c *muster.Change) bool { return c.Kind == muster.KindRegistration && c.Deleted })]
+				last := changes[slices.IndexFunc(changes, func(c *model.Change) bool { return c.Kind == model.KindRegistration && c.Deleted })]
 				if last.Reason != string(quick.ID)+": "+reasons[name] || last.At.Sub(began) > time.Second/2 {
 					t.Errorf("%s after the order an entry was withdrawn because %q", last.At.Sub(began), last.Reason)
 				}
@@ -113,17 +113,17 @@ func TestInstance_EndsAtOnceWhatNobodyLooksUp(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newHost(t, setup{})
 				alone := h.deploy(t, nil)
-				down := registered(t, h, func(in *muster.DeployServiceInput) { in.Name, in.Port = "down", 81 })
+				down := registered(t, h, func(in *model.DeployServiceInput) { in.Name, in.Port = "down", 81 })
 				never := time.Duration(0)
-				hasty := registered(t, h, func(in *muster.DeployServiceInput) { in.Name, in.Port, in.DrainFor = "hasty", 82, &never })
-				h.tell(t, muster.Running, said(alone, muster.ServiceRunning, muster.HealthOK), said(down, muster.ServiceFailed, muster.HealthBad),
-					said(hasty, muster.ServiceRunning, muster.HealthOK))
+				hasty := registered(t, h, func(in *model.DeployServiceInput) { in.Name, in.Port, in.DrainFor = "hasty", 82, &never })
+				h.tell(t, model.Running, said(alone, model.ServiceRunning, model.HealthOK), said(down, model.ServiceFailed, model.HealthBad),
+					said(hasty, model.ServiceRunning, model.HealthOK))
 				if err := order(h); err != nil {
 					t.Fatal(err)
 				}
 				synctest.Wait()
 				i := h.Instance(h.instance.ID)
-				if left, _ := h.drains(t); left != 0 || i.DrainUntil != nil || i.Status == muster.Running {
+				if left, _ := h.drains(t); left != 0 || i.DrainUntil != nil || i.Status == model.Running {
 					t.Errorf("it is %s, drains until %v, and its node is told to drain it for %s", i.Status, i.DrainUntil, left)
 				}
 			})
@@ -143,7 +143,7 @@ func TestService_IsDrainedOnce(t *testing.T) {
 				t.Errorf("they are told to drain for %v more, want %v", services, want)
 			}
 		}
-		do := func(_ *muster.Service, _ int64, err error) {
+		do := func(_ *model.Service, _ int64, err error) {
 			t.Helper()
 			if err != nil {
 				t.Fatal(err)
@@ -170,42 +170,42 @@ func TestService_IsDrainedOnce(t *testing.T) {
 func TestInstance_TellsItsFormerStartFromItsPresentOne(t *testing.T) {
 	h := newHost(t, setup{})
 	s := registered(t, h, nil)
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 	h.awaitEntry(t, s)
 	former := h.Instance(h.instance.ID)
 	if _, _, err := h.RestartInstance(ctx, h.instance.ID); err != nil {
 		t.Fatal(err)
 	}
 	present := h.Instance(h.instance.ID)
-	both := func(services ...muster.ServiceReportInput) {
+	both := func(services ...model.ServiceReportInput) {
 		t.Helper()
 		info := h.ServerInfo()
 		h.sequence++
-		_, _, err := h.ReportInstances(ctx, muster.ReportInstancesInput{
+		_, _, err := h.ReportInstances(ctx, model.ReportInstancesInput{
 			UID: h.node.UID, Incarnation: h.node.Incarnation, Sequence: h.sequence, Epoch: info.Epoch, AppliedRevision: h.DesiredRevision(h.node),
-			Instances: []muster.InstanceReportInput{
-				{Machine: former.Machine, Epoch: info.Epoch, ID: former.ID, Generation: former.Generation, Status: muster.Running, Services: services},
-				{Machine: present.Machine, Epoch: info.Epoch, ID: present.ID, Generation: present.Generation, Status: muster.Provisioning, Reason: "draining"},
+			Instances: []model.InstanceReportInput{
+				{Machine: former.Machine, Epoch: info.Epoch, ID: former.ID, Generation: former.Generation, Status: model.Running, Services: services},
+				{Machine: present.Machine, Epoch: info.Epoch, ID: present.ID, Generation: present.Generation, Status: model.Provisioning, Reason: "draining"},
 			},
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	both(said(s, muster.ServiceRunning, muster.HealthOK))
-	wantService(t, h, s.ID, muster.ServicePending, muster.HealthBad)
-	if i := wantStatus(t, h.world, present.ID, muster.Provisioning); i.DrainUntil == nil || i.StatusReason != "draining" {
+	both(said(s, model.ServiceRunning, model.HealthOK))
+	wantService(t, h, s.ID, model.ServicePending, model.HealthBad)
+	if i := wantStatus(t, h.world, present.ID, model.Provisioning); i.DrainUntil == nil || i.StatusReason != "draining" {
 		t.Errorf("while it drains it is %+v", i)
 	}
 	if _, _, err := h.RemoveService(ctx, s.ID); err != nil {
 		t.Fatal(err)
 	}
-	both(said(s, muster.ServiceRemoving, muster.HealthUnknown))
-	wantService(t, h, s.ID, muster.ServiceRemoving, muster.HealthUnknown)
+	both(said(s, model.ServiceRemoving, model.HealthUnknown))
+	wantService(t, h, s.ID, model.ServiceRemoving, model.HealthUnknown)
 	both()
-	wantService(t, h, s.ID, muster.ServiceRemoved, muster.HealthUnknown)
-	h.tell(t, muster.Running)
-	if i := wantStatus(t, h.world, present.ID, muster.Running); i.DrainUntil != nil {
+	wantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
+	h.tell(t, model.Running)
+	if i := wantStatus(t, h.world, present.ID, model.Running); i.DrainUntil != nil {
 		t.Errorf("started anew, it drains until %v", i.DrainUntil)
 	}
 }
@@ -218,17 +218,17 @@ func TestService_DrainsOnlyIfItWasPublished(t *testing.T) {
 		"remove":               func(h *host) error { _, _, err := h.RemoveService(ctx, "svc-1"); return err },
 		"stop of its instance": orders()["stop"],
 	} {
-		for past, want := range map[string]time.Duration{"never": 0, "once": muster.DefaultDrainFor} {
+		for past, want := range map[string]time.Duration{"never": 0, "once": model.DefaultDrainFor} {
 			t.Run(name+", published "+past, func(t *testing.T) {
 				dir := t.TempDir()
 				synctest.Test(t, func(t *testing.T) {
 					h := newHost(t, setup{dir: dir})
 					s := registered(t, h, nil)
 					if want > 0 {
-						h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+						h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 						wantEntries(t, h.world, "web", 1)
 					}
-					h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthBad))
+					h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthBad))
 					wantEntries(t, h.world, "web", 0)
 					h.stop()
 					h.world = open(t, setup{dir: dir})

@@ -6,16 +6,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // completed returns the specs with the default priority where none is set.
-func completed(specs []muster.RegistrationSpec) []muster.RegistrationSpec {
+func completed(specs []model.RegistrationSpec) []model.RegistrationSpec {
 	all := slices.Clone(specs)
 	for k := range all {
 		if all[k].Priority == nil {
-			all[k].Priority = new(muster.DefaultPriority)
+			all[k].Priority = new(model.DefaultPriority)
 		}
 	}
 	return all
@@ -23,8 +23,8 @@ func completed(specs []muster.RegistrationSpec) []muster.RegistrationSpec {
 
 // entriesOf returns the entries of a service, with empty fields filled in. It leaves out invalid ones, which
 // EntryProblems explains.
-func (r *Registry) entriesOf(v View, s *muster.Service) []muster.Registration {
-	var out []muster.Registration
+func (r *Registry) entriesOf(v View, s *model.Service) []model.Registration {
+	var out []model.Registration
 	for k := range s.RegisterWhenStable {
 		if entry, err := entryOf(v, s, &s.RegisterWhenStable[k]); err == nil {
 			entry.TTL = r.atLeast(entry.TTL)
@@ -40,14 +40,14 @@ const beatsPerTTL = 3
 
 func (r *Registry) atLeast(ttl *time.Duration) *time.Duration {
 	least := (beatsPerTTL*r.opts.Liveness.Interval + time.Second - 1).Truncate(time.Second)
-	if ttl == nil || *ttl == muster.RegistrationTTLForever || *ttl >= least {
+	if ttl == nil || *ttl == model.RegistrationTTLForever || *ttl >= least {
 		return ttl
 	}
 	return &least
 }
 
 // checkTTLs refuses entries whose time to live is longer than the feed retains messages.
-func (r *Registry) checkTTLs(specs []muster.RegistrationSpec) error {
+func (r *Registry) checkTTLs(specs []model.RegistrationSpec) error {
 	if r.Feed == nil {
 		return nil
 	}
@@ -60,7 +60,7 @@ func (r *Registry) checkTTLs(specs []muster.RegistrationSpec) error {
 }
 
 // EntryProblems returns why entries of a service cannot be published.
-func (r *Registry) EntryProblems(s *muster.Service) []string {
+func (r *Registry) EntryProblems(s *model.Service) []string {
 	problems := []string{}
 	for k := range s.RegisterWhenStable {
 		if _, err := entryOf(r.View(), s, &s.RegisterWhenStable[k]); err != nil {
@@ -72,20 +72,20 @@ func (r *Registry) EntryProblems(s *muster.Service) []string {
 
 // NotRegistered returns why a service's entries are not in the discovery feed. It returns "" when they are, or when the
 // service has none.
-func (r *Registry) NotRegistered(s *muster.Service) string {
+func (r *Registry) NotRegistered(s *model.Service) string {
 	reason, _ := r.notRegistered(s)
 	return reason
 }
 
 // IsWithheld reports whether the discovery feed lacks the entries of a healthy service. A service that is about to be
 // published is not withheld.
-func (r *Registry) IsWithheld(s *muster.Service) bool {
+func (r *Registry) IsWithheld(s *model.Service) bool {
 	reason, soon := r.notRegistered(s)
-	return reason != "" && !soon && s.Status == muster.ServiceRunning && r.ServiceHealth(s) == muster.HealthOK
+	return reason != "" && !soon && s.Status == model.ServiceRunning && r.ServiceHealth(s) == model.HealthOK
 }
 
 // notRegistered returns the reason, and whether the entries are about to be published.
-func (r *Registry) notRegistered(s *muster.Service) (reason string, soon bool) {
+func (r *Registry) notRegistered(s *model.Service) (reason string, soon bool) {
 	v := r.View()
 	switch {
 	case len(s.RegisterWhenStable) == 0 || s.Gone() || v.HasEntries(s.ID):
@@ -111,20 +111,20 @@ func (r *Registry) notRegistered(s *muster.Service) (reason string, soon bool) {
 }
 
 // entryOf returns one entry of a service with its templates and empty fields filled in.
-func entryOf(v View, s *muster.Service, spec *muster.RegistrationSpec) (*muster.Registration, error) {
+func entryOf(v View, s *model.Service, spec *model.RegistrationSpec) (*model.Registration, error) {
 	i := v.AnyInstance(s.InstanceID)
 	n := v.NodeByUID(state.NodeOf(i))
 	if i == nil || n == nil {
-		return nil, muster.Errorf(muster.Conflict, "service %s is on no node yet", s.ID)
+		return nil, model.Errorf(model.Conflict, "service %s is on no node yet", s.ID)
 	}
 	safe := *s
 	safe.Env = nil
 	bare := *i
 	bare.Env = nil
-	facts := muster.EntryFacts{Node: n, Instance: &bare, Service: &safe}
-	e := &muster.Registration{
-		Cluster: spec.Cluster, Protocol: spec.Protocol, Service: spec.Service, Port: spec.Port, Priority: muster.DefaultPriority,
-		TTL: spec.TTL, Annotations: muster.Map{},
+	facts := model.EntryFacts{Node: n, Instance: &bare, Service: &safe}
+	e := &model.Registration{
+		Cluster: spec.Cluster, Protocol: spec.Protocol, Service: spec.Service, Port: spec.Port, Priority: model.DefaultPriority,
+		TTL: spec.TTL, Annotations: model.Map{},
 	}
 	if e.Service == "" {
 		e.Service = s.Name
@@ -143,7 +143,7 @@ func entryOf(v View, s *muster.Service, spec *muster.RegistrationSpec) (*muster.
 	}
 	complete(e, s, i, n)
 	if i.Addr != "" && e.Address == i.Addr && isOutside(n, i) {
-		return nil, muster.Errorf(muster.Conflict,
+		return nil, model.Errorf(model.Conflict,
 			"the address %s of %s may lead to an instance on another node: run muster instance restart %s",
 			i.Addr, i.ID, i.ID)
 	}
@@ -152,7 +152,7 @@ func entryOf(v View, s *muster.Service, spec *muster.RegistrationSpec) (*muster.
 
 // complete fills in the address and port of a service: those of the node when the service has a node port, otherwise
 // those of the instance.
-func complete(e *muster.Registration, s *muster.Service, i *muster.Instance, n *muster.Node) {
+func complete(e *model.Registration, s *model.Service, i *model.Instance, n *model.Node) {
 	published, own := s.Publish != nil && s.Publish.Port != 0, i.Addr
 	if published {
 		own = s.Publish.At(n.Addr)
@@ -170,7 +170,7 @@ func complete(e *muster.Registration, s *muster.Service, i *muster.Instance, n *
 }
 
 // sortEntries sorts entries in the order of lookups.
-func sortEntries(entries []*muster.Entry) []*muster.Entry {
-	slices.SortFunc(entries, muster.CompareEntries)
+func sortEntries(entries []*model.Entry) []*model.Entry {
+	slices.SortFunc(entries, model.CompareEntries)
 	return entries
 }

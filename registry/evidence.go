@@ -3,16 +3,16 @@ package registry
 import (
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // NodeEvidence returns why a node is not healthy and what was observed of its heartbeats, or nil when it is healthy. If
 // n is an older version of the node with another status, it returns only the reason.
-func (r *Registry) NodeEvidence(n *muster.Node) *muster.Evidence {
-	if n.Status == muster.Healthy {
+func (r *Registry) NodeEvidence(n *model.Node) *model.Evidence {
+	if n.Status == model.Healthy {
 		return nil
 	}
-	e := &muster.Evidence{Reason: n.StatusReason}
+	e := &model.Evidence{Reason: n.StatusReason}
 	if now := r.View().NodeByUID(n.UID); now == nil || now.Status != n.Status {
 		return e
 	}
@@ -27,7 +27,7 @@ func (r *Registry) NodeEvidence(n *muster.Node) *muster.Evidence {
 
 // silence returns the time since a node's last heartbeat. It uses the monotonic clock if the heartbeat came since the
 // server started, otherwise the stored wall-clock time.
-func (r *Registry) silence(n *muster.Node, stored time.Time) time.Duration {
+func (r *Registry) silence(n *model.Node, stored time.Time) time.Duration {
 	if at := r.beats.seen(n.UID); !at.IsZero() {
 		return time.Since(at)
 	}
@@ -36,17 +36,17 @@ func (r *Registry) silence(n *muster.Node, stored time.Time) time.Duration {
 
 // InstanceEvidence returns why an instance is not healthy: how it ended, or the problem of its node. It returns nil
 // when the instance is healthy.
-func (r *Registry) InstanceEvidence(i *muster.Instance) *muster.Evidence {
+func (r *Registry) InstanceEvidence(i *model.Instance) *model.Evidence {
 	switch i.Status {
-	case muster.Failed, muster.Lost, muster.Unknown:
-		e := &muster.Evidence{Reason: i.StatusReason, ExitCode: i.ExitCode}
-		if n := r.View().NodeByUID(i.NodeUID); n != nil && i.Status == muster.Lost {
+	case model.Failed, model.Lost, model.Unknown:
+		e := &model.Evidence{Reason: i.StatusReason, ExitCode: i.ExitCode}
+		if n := r.View().NodeByUID(i.NodeUID); n != nil && i.Status == model.Lost {
 			if of := r.NodeEvidence(n); of != nil {
 				e.LastBeat, e.Silence, e.MissedBeats, e.ClockSkew = of.LastBeat, of.Silence, of.MissedBeats, of.ClockSkew
 			}
 		}
 		return e
-	case muster.Running, muster.Provisioning, muster.Stopping, muster.Terminating:
+	case model.Running, model.Provisioning, model.Stopping, model.Terminating:
 		if n := r.View().NodeByUID(i.NodeUID); n != nil {
 			if e := r.NodeEvidence(n); e != nil {
 				e.Reason = "its node " + string(n.ID) + " is " + string(n.Status) + ": " + e.Reason

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -33,7 +33,7 @@ func TestExec_AnAgentThatHangs(t *testing.T) {
 	hangs := make(chan overdue, 1)
 	go func() {
 		defer close(gone)
-		_ = w.AgentRequests(there, n.UID, n.Incarnation, func(*muster.AgentRequest) error {
+		_ = w.AgentRequests(there, n.UID, n.Incarnation, func(*model.AgentRequest) error {
 			close(<-hangs) // it has taken the request, and the caller's time is up
 			return nil
 		})
@@ -42,8 +42,8 @@ func TestExec_AnAgentThatHangs(t *testing.T) {
 	eventually(t, "the agent is asked", func() bool {
 		caller := make(overdue)
 		hangs <- caller
-		_, err := w.Exec(caller, i.ID, muster.ExecRequest{Session: "s", Command: []string{"x"}})
-		wantCode(t, err, muster.Unavailable)
+		_, err := w.Exec(caller, i.ID, model.ExecRequest{Session: "s", Command: []string{"x"}})
+		wantCode(t, err, model.Unavailable)
 		select {
 		case <-caller:
 			wantText(t, err, "does not answer: see muster why i-1")
@@ -57,11 +57,11 @@ func TestExec_AnAgentThatHangs(t *testing.T) {
 }
 
 func TestExec_WhereNothingRuns(t *testing.T) {
-	for _, status := range []muster.InstanceStatus{muster.Stopped, muster.Failed} {
+	for _, status := range []model.InstanceStatus{model.Stopped, model.Failed} {
 		w, n, i, _ := logged(t, registry.Options{})
-		w.report(t, n, 2, map[muster.InstanceID]muster.InstanceStatus{i.ID: status})
-		_, err := w.Exec(ctx, i.ID, muster.ExecRequest{Session: "s", Command: []string{"x"}})
-		wantCode(t, err, muster.Conflict)
+		w.report(t, n, 2, map[model.InstanceID]model.InstanceStatus{i.ID: status})
+		_, err := w.Exec(ctx, i.ID, model.ExecRequest{Session: "s", Command: []string{"x"}})
+		wantCode(t, err, model.Conflict)
 		wantText(t, err, "is "+string(status)+": start it first, with muster instance start i-1")
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // CanonicalInput is what a requestId's hash is made of.
@@ -17,7 +17,7 @@ func CountRows(r *Registry, n *atomic.Int64) { r.commits.CountRows(n) }
 
 // OutdatedEntries returns what the publish policy would write now, after evaluating only the affected services and
 // after evaluating all. The policy must not run meanwhile.
-func OutdatedEntries(ctx context.Context, r *Registry) (affected, all map[string]*muster.Entry) {
+func OutdatedEntries(ctx context.Context, r *Registry) (affected, all map[string]*model.Entry) {
 	defer lockHub(r)
 	g := r.policy.clone()
 	changes, known := g.changes.next(ctx, r.Hub)
@@ -27,7 +27,7 @@ func OutdatedEntries(ctx context.Context, r *Registry) (affected, all map[string
 }
 
 // UncheckedNodes returns the nodes whose conditions have changed and that the next sweep would not check.
-func UncheckedNodes(ctx context.Context, r *Registry) (missed []muster.NodeID) {
+func UncheckedNodes(ctx context.Context, r *Registry) (missed []model.NodeID) {
 	defer lockHub(r)
 	from := &r.conditionChecks
 	checks := conditionChecks{nodes: maps.Clone(from.nodes), changes: from.changes, full: from.full}
@@ -42,7 +42,7 @@ func UncheckedNodes(ctx context.Context, r *Registry) (missed []muster.NodeID) {
 
 // lockHub locks and unlocks the hub, which changes nothing. The goroutines of the registry lock it before they write to
 // what a test has read, so that the race detector knows the order.
-func lockHub(r *Registry) { r.Hub.SetFloor(muster.Position{}) }
+func lockHub(r *Registry) { r.Hub.SetFloor(model.Position{}) }
 
 func (g *publishPolicy) clone() *publishPolicy {
 	c := *g

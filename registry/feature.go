@@ -5,38 +5,38 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // featuresOf returns the features that an agent needs to run these services in the instance. It skips nil services.
-func featuresOf(i *muster.Instance, services ...*muster.Service) (features []string) {
-	writable := func(m muster.VolumeMount) bool { return m.Name != "" && !m.ReadOnly }
-	healthCheck := func(c muster.Check) bool { return c.Kind == muster.HealthCheck || c.StartPeriod > 0 }
+func featuresOf(i *model.Instance, services ...*model.Service) (features []string) {
+	writable := func(m model.VolumeMount) bool { return m.Name != "" && !m.ReadOnly }
+	healthCheck := func(c model.Check) bool { return c.Kind == model.HealthCheck || c.StartPeriod > 0 }
 	if len(i.AddedCapabilities) > 0 {
-		features = append(features, muster.FeatureOCIImages)
+		features = append(features, model.FeatureOCIImages)
 	}
 	if i.Lease > 0 {
-		features = append(features, muster.FeatureLeases)
+		features = append(features, model.FeatureLeases)
 	}
 	for _, s := range services {
 		if s == nil || s.Gone() {
 			continue
 		}
 		if s.StopSignal != "" || slices.ContainsFunc(s.Checks, healthCheck) || slices.ContainsFunc(s.EnvNames, hasDot) {
-			features = append(features, muster.FeatureOCIImages)
+			features = append(features, model.FeatureOCIImages)
 		}
 		if s.SharedPort() != "" {
-			features = append(features, muster.FeatureSharedPorts)
+			features = append(features, model.FeatureSharedPorts)
 		}
 		if s.Restart.OnCheck {
-			features = append(features, muster.FeatureRestartOnCheck)
+			features = append(features, model.FeatureRestartOnCheck)
 		}
 		// Deploying into an existing instance with volumes works with every agent.
 		if s.OwnsInstance && slices.ContainsFunc(i.Volumes, writable) {
-			features = append(features, muster.FeatureServiceVolumes)
+			features = append(features, model.FeatureServiceVolumes)
 		}
-		if muster.UploadChecksum(s.DeployURL) != "" {
-			features = append(features, muster.FeatureUploads)
+		if model.UploadChecksum(s.DeployURL) != "" {
+			features = append(features, model.FeatureUploads)
 		}
 	}
 	return features
@@ -45,7 +45,7 @@ func featuresOf(i *muster.Instance, services ...*muster.Service) (features []str
 func hasDot(name string) bool { return strings.Contains(name, ".") }
 
 // lacking returns the reason against a node that lacks one of the features, or "".
-func lacking(n *muster.Node, features []string) string {
+func lacking(n *model.Node, features []string) string {
 	for _, feature := range features {
 		if !slices.Contains(n.Features, feature) {
 			return fmt.Sprintf("its agent lacks the feature %s: upgrade muster on the node", feature)
@@ -55,13 +55,13 @@ func lacking(n *muster.Node, features []string) string {
 }
 
 // checkFeatures refuses a new service that the agent of its instance cannot run.
-func checkFeatures(v View, i *muster.Instance, s *muster.Service) error {
+func checkFeatures(v View, i *model.Instance, s *model.Service) error {
 	n := v.NodeByUID(i.NodeUID)
 	if n == nil {
 		return nil // placement checks the services of a waiting instance
 	}
 	if reason := lacking(n, featuresOf(i, s)); reason != "" {
-		return muster.Errorf(muster.Conflict, "instance %s is on node %s, and %s", i.ID, n.ID, reason)
+		return model.Errorf(model.Conflict, "instance %s is on node %s, and %s", i.ID, n.ID, reason)
 	}
 	return nil
 }

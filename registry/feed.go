@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -15,7 +15,7 @@ type Feed interface {
 	// Keep replaces the set of published entries. Entries that are no longer in it are deleted from the feed at once.
 	Keep(entries []FeedEntry)
 	// Verify compares the feed with the entries that should be there. With repair, it corrects the differences.
-	Verify(ctx context.Context, repair bool) ([]muster.FeedFinding, error)
+	Verify(ctx context.Context, repair bool) ([]model.FeedFinding, error)
 	// CheckTTL refuses a time to live that is longer than the feed retains messages. The error names the field.
 	CheckTTL(field string, ttl *time.Duration) error
 	// Flaw returns a problem of a feed that can be reached, and since when it exists. The reason is empty when there is
@@ -28,12 +28,12 @@ type FeedUpdater interface {
 	Feed
 	// Update changes the set of published entries. It publishes new and changed entries, and deletes the removed ones
 	// at once. It is called only after Keep, and must not block.
-	Update(changed []FeedEntry, removed []*muster.Registration)
+	Update(changed []FeedEntry, removed []*model.Registration)
 }
 
 // FeedEntry is an entry of this cluster that is to be published.
 type FeedEntry struct {
-	*muster.Registration
+	*model.Registration
 	// Refresh permits refreshing the entry: its node has sent a heartbeat since the server started, or the brake holds.
 	Refresh bool
 }
@@ -41,7 +41,7 @@ type FeedEntry struct {
 // Foreign is a change of an entry that another publisher wrote into the feed.
 type Foreign struct {
 	Subject string
-	Entry   *muster.Registration // nil: the entry is gone
+	Entry   *model.Registration // nil: the entry is gone
 	Origin  string
 	Reason  string // why the entry is gone
 }
@@ -107,7 +107,7 @@ func (r *Registry) TakeForeign(ctx context.Context, news []Foreign) error {
 }
 
 func (r *Registry) takeForeign(v View, w *Writes, n Foreign) {
-	key := muster.ForeignEntryKey(n.Subject)
+	key := model.ForeignEntryKey(n.Subject)
 	before := v.Entry(key)
 	if n.Entry == nil {
 		if before != nil {
@@ -118,9 +118,9 @@ func (r *Registry) takeForeign(v View, w *Writes, n Foreign) {
 	if before != nil && sameRegistration(&before.Registration, n.Entry) && before.Origin == n.Origin {
 		return
 	}
-	w.Entry(&muster.Entry{
+	w.Entry(&model.Entry{
 		Key: key, Registration: *n.Entry, Origin: n.Origin, Subject: n.Subject, Owners: []string{},
-		Status: muster.EntryRegistered, RegisteredAt: state.Stamp(r.opts.Now()),
+		Status: model.EntryRegistered, RegisteredAt: state.Stamp(r.opts.Now()),
 	}, "registered by others")
 }
 
@@ -136,7 +136,7 @@ func (r *Registry) ForeignSubjects() []string {
 	return subjects
 }
 
-func sameRegistration(a, b *muster.Registration) bool {
+func sameRegistration(a, b *model.Registration) bool {
 	return a.Cluster == b.Cluster && a.Protocol == b.Protocol && a.Service == b.Service && a.Address == b.Address &&
 		equalPointees(a.Port, b.Port) && a.Priority == b.Priority &&
 		len(a.Annotations) == len(b.Annotations) && a.Annotations.Matches(b.Annotations) &&
@@ -145,9 +145,9 @@ func sameRegistration(a, b *muster.Registration) bool {
 
 // VerifyFeed compares the discovery feed with the entries that this cluster should have there. With repair, it corrects
 // the differences. CONFLICT: this server publishes nothing.
-func (r *Registry) VerifyFeed(ctx context.Context, repair bool) ([]muster.FeedFinding, error) {
+func (r *Registry) VerifyFeed(ctx context.Context, repair bool) ([]model.FeedFinding, error) {
 	if r.Feed == nil {
-		return nil, muster.Errorf(muster.Conflict, "this server publishes nothing")
+		return nil, model.Errorf(model.Conflict, "this server publishes nothing")
 	}
 	return r.Feed.Verify(ctx, repair)
 }

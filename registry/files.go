@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -29,19 +29,19 @@ func (r *Registry) FilesInUse() (digests, checksums []string) {
 func uploadUsers(v View) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for s := range v.Services() {
-			if checksum := muster.UploadChecksum(s.DeployURL); checksum != "" && !s.Gone() && !yield(checksum, s.Name) {
+			if checksum := model.UploadChecksum(s.DeployURL); checksum != "" && !s.Gone() && !yield(checksum, s.Name) {
 				return
 			}
 		}
 		for r := range pinnedReleases(v) {
-			if checksum := muster.UploadChecksum(r.Spec.DeployURL); checksum != "" && !yield(checksum, releaseName(r)) {
+			if checksum := model.UploadChecksum(r.Spec.DeployURL); checksum != "" && !yield(checksum, releaseName(r)) {
 				return
 			}
 		}
 	}
 }
 
-func releaseName(r *muster.Release) string {
+func releaseName(r *model.Release) string {
 	return fmt.Sprintf("release %d of %s", r.Number, r.Spec.Name)
 }
 
@@ -52,7 +52,7 @@ func fileDescriptions(v View) map[string]string {
 		texts[checksum] = "the upload of " + user
 	}
 	for i := range v.Instances() {
-		if i.Status != muster.Terminated {
+		if i.Status != model.Terminated {
 			texts[i.ImageDigest] = "the image of " + string(i.ID)
 		}
 	}
@@ -66,7 +66,7 @@ func fileDescriptions(v View) map[string]string {
 }
 
 // filesCondition returns FILES_DAMAGED, or nil. It names only what the view may see.
-func (r *Registry) filesCondition(v View) *muster.Condition {
+func (r *Registry) filesCondition(v View) *model.Condition {
 	if r.Files == nil {
 		return nil
 	}
@@ -85,9 +85,9 @@ func (r *Registry) filesCondition(v View) *muster.Condition {
 		return nil
 	}
 	slices.Sort(lost)
-	return &muster.Condition{
-		Name:   muster.FilesDamaged,
-		Status: muster.Holds,
+	return &model.Condition{
+		Name:   model.FilesDamaged,
+		Status: model.Holds,
 		Since:  state.Stamp(since),
 		Reason: "no server that answers has an intact copy of " + joinFirst(lost, ", "),
 	}

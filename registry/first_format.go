@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // firstFormat returns the text that was hashed for an input before canonicalInput existed: the Go struct of the first
@@ -14,13 +14,13 @@ import (
 // The structs below must never change, because stored hashes depend on their names, their order and omitempty.
 func firstFormat(input any) []byte {
 	switch input.(type) {
-	case muster.LaunchInstanceInput:
+	case model.LaunchInstanceInput:
 		return frozen[firstLaunchInstance](input)
-	case muster.DeployServiceInput:
+	case model.DeployServiceInput:
 		return frozen[firstDeployService](input)
-	case muster.RegisterServiceInput:
+	case model.RegisterServiceInput:
 		return frozen[firstRegisterService](input)
-	case muster.CreateAccessKeyInput:
+	case model.CreateAccessKeyInput:
 		return frozen[firstCreateAccessKey](input)
 	}
 	return nil

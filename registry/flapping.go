@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -25,7 +25,7 @@ const (
 // a restart of the server resets the counts.
 type flaps struct {
 	mu       sync.Mutex
-	services map[muster.ServiceID]*flap
+	services map[model.ServiceID]*flap
 }
 
 type flap struct {
@@ -34,11 +34,11 @@ type flap struct {
 }
 
 // fell records that a service is no longer healthy. Repeated calls count once until it recovers.
-func (f *flaps) fell(id muster.ServiceID, now time.Time) {
+func (f *flaps) fell(id model.ServiceID, now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.services == nil {
-		f.services = map[muster.ServiceID]*flap{}
+		f.services = map[model.ServiceID]*flap{}
 	}
 	one := f.services[id]
 	if one == nil {
@@ -51,7 +51,7 @@ func (f *flaps) fell(id muster.ServiceID, now time.Time) {
 }
 
 // recovered records that a service is healthy.
-func (f *flaps) recovered(id muster.ServiceID) {
+func (f *flaps) recovered(id model.ServiceID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if one := f.services[id]; one != nil {
@@ -61,7 +61,7 @@ func (f *flaps) recovered(id muster.ServiceID) {
 
 // count returns how often a service failed within flapWindow, and for how long it must be healthy before it is
 // published.
-func (f *flaps) count(id muster.ServiceID, now time.Time) (times int, hold time.Duration) {
+func (f *flaps) count(id model.ServiceID, now time.Time) (times int, hold time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	one := f.services[id]
@@ -80,10 +80,10 @@ func (f *flaps) count(id muster.ServiceID, now time.Time) (times int, hold time.
 }
 
 // ids returns the services that failed recently, sorted.
-func (f *flaps) ids() []muster.ServiceID {
+func (f *flaps) ids() []model.ServiceID {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	ids := make([]muster.ServiceID, 0, len(f.services))
+	ids := make([]model.ServiceID, 0, len(f.services))
 	for id := range f.services {
 		ids = append(ids, id)
 	}
@@ -92,14 +92,14 @@ func (f *flaps) ids() []muster.ServiceID {
 }
 
 // forget removes a service that no longer exists.
-func (f *flaps) forget(id muster.ServiceID) {
+func (f *flaps) forget(id model.ServiceID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	delete(f.services, id)
 }
 
 // flapping adds a condition for each flapping service of a node.
-func (r *Registry) flapping(out []muster.NodeCondition, v View, n *muster.Node) []muster.NodeCondition {
+func (r *Registry) flapping(out []model.NodeCondition, v View, n *model.Node) []model.NodeCondition {
 	for _, id := range r.flaps.ids() {
 		s := v.Service(id)
 		if s == nil || s.Gone() {
@@ -110,7 +110,7 @@ func (r *Registry) flapping(out []muster.NodeCondition, v View, n *muster.Node) 
 			continue
 		}
 		if times, hold := r.flaps.count(id, time.Now()); hold > 0 {
-			out = append(out, muster.NodeCondition{Code: muster.ServiceFlapping, Object: string(id), Message: fmt.Sprintf(
+			out = append(out, model.NodeCondition{Code: model.ServiceFlapping, Object: string(id), Message: fmt.Sprintf(
 				"%s (%s) flaps: it failed at least %d times within %d minutes; after a failure, it returns to the "+
 					"discovery feed once it has been healthy for %s; see muster logs %s",
 				id, s.Name, times, flapWindow/time.Minute, hold, id,

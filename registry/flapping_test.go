@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestGate_HoldsAFlappingServiceBack(t *testing.T) {
@@ -14,14 +14,14 @@ func TestGate_HoldsAFlappingServiceBack(t *testing.T) {
 		f := &feed{}
 		h := newHost(t, setup{feed: f})
 		s := registered(t, h, nil)
-		well, bad := said(s, muster.ServiceRunning, muster.HealthOK), said(s, muster.ServiceRunning, muster.HealthBad)
-		h.tell(t, muster.Running, well)
+		well, bad := said(s, model.ServiceRunning, model.HealthOK), said(s, model.ServiceRunning, model.HealthBad)
+		h.tell(t, model.Running, well)
 		wantEntries(t, h.world, "web", 1)
 		published, before := 0, true
 		for range 300 { // for ten minutes it is bad for a second, then well for a second
-			h.tell(t, muster.Running, bad)
+			h.tell(t, model.Running, bad)
 			time.Sleep(time.Second)
-			h.tell(t, muster.Running, well)
+			h.tell(t, model.Running, well)
 			time.Sleep(time.Second)
 			synctest.Wait()
 			now := len(entries(t, h.world, "web")) == 1
@@ -33,11 +33,11 @@ func TestGate_HoldsAFlappingServiceBack(t *testing.T) {
 		if published == 0 || published > 5 || before {
 			t.Errorf("it was published %d times, and at the end: %t", published, before)
 		}
-		c := h.condition(muster.ServiceFlapping)
+		c := h.condition(model.ServiceFlapping)
 		if c == nil || c.Object != string(s.ID) || !strings.Contains(c.Message, "failed at least 9 times within 10 minutes") {
 			t.Errorf("the condition is %+v", c)
 		}
-		h.tell(t, muster.Running, well)
+		h.tell(t, model.Running, well)
 		wantEntries(t, h.world, "web", 0)
 		if why := h.NotRegistered(h.Service(s.ID)); !strings.Contains(why, "it flaps") || !h.IsWithheld(h.Service(s.ID)) {
 			t.Errorf("it is not registered because %q, and withheld: %t", why, h.IsWithheld(h.Service(s.ID)))
@@ -52,7 +52,7 @@ func TestGate_HoldsAFlappingServiceBack(t *testing.T) {
 				}
 			}
 		}
-		if c := h.condition(muster.ServiceFlapping); c != nil {
+		if c := h.condition(model.ServiceFlapping); c != nil {
 			t.Errorf("ten minutes later: %+v", c)
 		}
 	})

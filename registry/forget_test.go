@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // After a restart the server does not say of a node that it beats before it has heard it. It forgets the node once a living
@@ -15,12 +15,12 @@ func TestForget_AfterARestart(t *testing.T) {
 	for name, c := range map[string]struct {
 		lives bool
 		after time.Duration // since the server's start
-		code  muster.Code   // empty: it is forgotten
+		code  model.Code    // empty: it is forgotten
 		says  string
 	}{
-		"at once":                          {false, 5 * time.Second, muster.Conflict, "has sent no heartbeat since the server started: its agent may need 15s more; try again then"},
+		"at once":                          {false, 5 * time.Second, model.Conflict, "has sent no heartbeat since the server started: its agent may need 15s more; try again then"},
 		"once a living one would be heard": {false, 20 * time.Second, "", ""},
-		"one that lives":                   {true, 20 * time.Second, muster.Conflict, "n1 still sends heartbeats"},
+		"one that lives":                   {true, 20 * time.Second, model.Conflict, "n1 still sends heartbeats"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -36,7 +36,7 @@ func TestForget_AfterARestart(t *testing.T) {
 					w.beat(t, n)
 				}
 				out, _, err := w.ForgetNode(ctx, "n1")
-				if muster.CodeOf(err) != c.code || err != nil && !strings.Contains(err.Error(), c.says) {
+				if model.CodeOf(err) != c.code || err != nil && !strings.Contains(err.Error(), c.says) {
 					t.Errorf("it says %v, want %s with %q", err, c.code, c.says)
 				}
 				if err == nil && !out.Forgotten {

@@ -3,14 +3,14 @@ package registry_test
 import (
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // foundOn returns the instance that was made of a machine that the registry did not know.
-func foundOn(t *testing.T, w *world, machine string) *muster.Instance {
+func foundOn(t *testing.T, w *world, machine string) *model.Instance {
 	t.Helper()
 	for i := range w.View().Instances() {
-		if i.Machine == machine && i.Status == muster.Unknown {
+		if i.Machine == machine && i.Status == model.Unknown {
 			return i
 		}
 	}
@@ -27,7 +27,7 @@ func TestRestore_KeepsNames(t *testing.T) {
 	putBack := snapshot(t, dir)
 	w = open(t, setup{dir: dir})
 	w.returns(t, a.node)
-	in := launch(muster.Nano)
+	in := launch(model.Nano)
 	in.Name = "data"
 	named, late := w.launch(t, in), w.launch(t, in)
 	in.Name = ""
@@ -73,10 +73,10 @@ func TestReportInstances_IgnoresANameThatCannotBe(t *testing.T) {
 	a := w.join(t, "a", 4, 4096)
 	for k, name := range []string{"two words", "-", "a\nb"} {
 		machine := "zzzz-i-7" + string(rune('0'+k)) + "-1"
-		_, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{
+		_, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{
 			UID: a.UID, Incarnation: 1, Sequence: int64(k + 1),
-			Instances: []muster.InstanceReportInput{
-				{Machine: machine, ID: "i-7", Name: name, Generation: 1, Status: muster.Running},
+			Instances: []model.InstanceReportInput{
+				{Machine: machine, ID: "i-7", Name: name, Generation: 1, Status: model.Running},
 			},
 		})
 		if err != nil {

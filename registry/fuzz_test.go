@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // lasting is a testing.TB for what outlives one input of a fuzz target.
@@ -71,8 +71,8 @@ func (z *fuzzed) check(t testing.TB) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	byID := func(all []*muster.Instance) map[muster.InstanceID]*muster.Instance {
-		m := map[muster.InstanceID]*muster.Instance{}
+	byID := func(all []*model.Instance) map[model.InstanceID]*model.Instance {
+		m := map[model.InstanceID]*model.Instance{}
 		for _, i := range all {
 			m[i.ID] = i
 		}
@@ -82,12 +82,12 @@ func (z *fuzzed) check(t testing.TB) {
 	if diff := cmp.Diff(memory, byID(state.Instances), cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("the instances differ (-memory +database):\n%s", diff)
 	}
-	nodes := map[muster.NodeUID]*muster.Node{}
+	nodes := map[model.NodeUID]*model.Node{}
 	for n := range z.View().Nodes() {
 		nodes[n.UID] = n
 	}
 	for _, n := range state.Nodes {
-		if diff := cmp.Diff(nodes[n.UID], n, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(muster.Node{}, "LastSeen")); diff != "" {
+		if diff := cmp.Diff(nodes[n.UID], n, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(model.Node{}, "LastSeen")); diff != "" {
 			t.Errorf("node %s differs (-memory +database):\n%s", n.ID, diff)
 		}
 	}
@@ -100,7 +100,7 @@ func (z *fuzzed) check(t testing.TB) {
 // refusable fails the test at an error that only a defect explains.
 func refusable(t *testing.T, err error) {
 	t.Helper()
-	if code := muster.CodeOf(err); code == muster.Internal || code == muster.Unavailable {
+	if code := model.CodeOf(err); code == model.Internal || code == model.Unavailable {
 		t.Fatalf("%s: %v", code, err)
 	}
 }
@@ -115,9 +115,9 @@ func FuzzLaunch(f *testing.F) {
 	z := newFuzzed(f)
 	f.Fuzz(func(t *testing.T, size, name, image, word, key, value, request string, queue bool, timeout int64) {
 		w := z.next(t)
-		in := muster.LaunchInstanceInput{
-			Type: muster.InstanceType(size), Name: name, Image: image, RequestID: request, Queue: queue,
-			Command: []string{word, value}, Env: muster.Map{key: value}, Labels: muster.Map{key: value},
+		in := model.LaunchInstanceInput{
+			Type: model.InstanceType(size), Name: name, Image: image, RequestID: request, Queue: queue,
+			Command: []string{word, value}, Env: model.Map{key: value}, Labels: model.Map{key: value},
 		}
 		if timeout != 0 {
 			in.QueueTimeout = new(time.Duration(timeout))
@@ -131,7 +131,7 @@ func FuzzLaunch(f *testing.F) {
 		if err != nil || len(rows) != 1 {
 			t.Fatalf("the log has %d rows of it: %v", len(rows), err)
 		}
-		hidden := cmpopts.IgnoreFields(muster.Instance{}, "Env", "Output") // never in the log
+		hidden := cmpopts.IgnoreFields(model.Instance{}, "Env", "Output") // never in the log
 		if diff := cmp.Diff(i, rows[0].Instance, cmpopts.EquateEmpty(), hidden); diff != "" && i.Revision == rows[0].Revision {
 			t.Fatalf("the log has it otherwise (-answered +log):\n%s", diff)
 		}
@@ -150,10 +150,10 @@ func FuzzRegister(f *testing.F) {
 	f.Fuzz(func(t *testing.T, id, host, addr, key, value, image, machine, instance, reason, output string, generation int64, number int) {
 		w := z.next(t)
 		in := nodeInput("n1", 4, 4096)
-		in.ID, in.Hostname, in.Addr, in.Labels, in.Images = muster.NodeID(id), host, addr, muster.Map{key: value}, []string{image}
+		in.ID, in.Hostname, in.Addr, in.Labels, in.Images = model.NodeID(id), host, addr, model.Map{key: value}, []string{image}
 		in.Version, in.BootID, in.Epoch = value, host, machine
-		in.Instances = []muster.InstanceReportInput{{
-			Machine: machine, Epoch: value, ID: muster.InstanceID(instance), Generation: generation, Status: muster.Stopped, Reason: reason,
+		in.Instances = []model.InstanceReportInput{{
+			Machine: machine, Epoch: value, ID: model.InstanceID(instance), Generation: generation, Status: model.Stopped, Reason: reason,
 			Output: output, Addr: addr, BaseImage: image, CPULimit: number, MemLimitMB: number, PID: &number, ExitCode: &number,
 		}}
 		out, err := w.RegisterNode(ctx, in)

@@ -5,27 +5,27 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // serve has a service of a node's run and register itself.
 func (w *weather) serve(k int) {
 	w.t.Helper()
 	node := fmt.Sprint("n", k)
-	i := w.launch(w.t, muster.LaunchInstanceInput{Type: muster.Nano, Image: "minimal", NodeID: &node})
-	w.report(w.t, w.nodes[k], 1, map[muster.InstanceID]muster.InstanceStatus{i.ID: muster.Running})
+	i := w.launch(w.t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", NodeID: &node})
+	w.report(w.t, w.nodes[k], 1, map[model.InstanceID]model.InstanceStatus{i.ID: model.Running})
 	in := web(i.ID)
-	in.RegisterWhenStable = []muster.RegistrationSpec{{Cluster: "prod", Protocol: "http"}}
+	in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}}
 	s, _, err := w.DeployService(ctx, in)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	info := w.ServerInfo()
-	_, _, err = w.ReportInstances(ctx, muster.ReportInstancesInput{
+	_, _, err = w.ReportInstances(ctx, model.ReportInstancesInput{
 		UID: w.nodes[k].UID, Incarnation: 1, Sequence: 2, Epoch: info.Epoch, AppliedRevision: w.DesiredRevision(w.nodes[k]),
-		Instances: []muster.InstanceReportInput{{
-			Machine: i.Machine, Epoch: info.Epoch, ID: i.ID, Generation: i.Generation, Status: muster.Running,
-			Services: []muster.ServiceReportInput{said(s, muster.ServiceRunning, muster.HealthOK)},
+		Instances: []model.InstanceReportInput{{
+			Machine: i.Machine, Epoch: info.Epoch, ID: i.ID, Generation: i.Generation, Status: model.Running,
+			Services: []model.ServiceReportInput{said(s, model.ServiceRunning, model.HealthOK)},
 		}},
 	})
 	if err != nil {
@@ -36,11 +36,11 @@ func (w *weather) serve(k int) {
 // registered counts the entries of the services by their status.
 func (w *weather) registered(when string, sure, stale int) {
 	w.t.Helper()
-	count := map[muster.EntryStatus]int{}
+	count := map[model.EntryStatus]int{}
 	for _, e := range entries(w.t, w.world, "web") {
 		count[e.Status]++
 	}
-	if count[muster.EntryRegistered] != sure || count[muster.EntryStale] != stale {
+	if count[model.EntryRegistered] != sure || count[model.EntryStale] != stale {
 		w.t.Errorf("%s there are the entries %v, want %d that are sure and %d stale", when, count, sure, stale)
 	}
 }
@@ -60,10 +60,10 @@ func TestGate_TheBrakeHoldsEntries(t *testing.T) {
 		w.registered("when it is back", 5, 0)
 		w.silence(true, 0, 1, 2, 3)
 		w.pass(10 * time.Minute)
-		w.wantBrake("after 10 min", muster.Holds)
+		w.wantBrake("after 10 min", model.Holds)
 		w.registered("while the brake holds", 1, 4)
-		found, err := w.Registrations(muster.RegistrationFilter{Service: "web"}, true)
-		if err != nil || len(found.Entries) != 1 || found.Entries[0].Status != muster.EntryRegistered {
+		found, err := w.Registrations(model.RegistrationFilter{Service: "web"}, true)
+		if err != nil || len(found.Entries) != 1 || found.Entries[0].Status != model.EntryRegistered {
 			t.Errorf("preferred are %+v, %v", found, err)
 		}
 		w.silence(false, 0)

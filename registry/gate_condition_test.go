@@ -5,60 +5,60 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Whatever an entry of a service needs, it is gone when that is missing, and all else is well, and there again with it.
 func TestGate_NeedsEachCondition(t *testing.T) {
-	ok := []muster.CheckResult{{Name: "one", Status: muster.CheckOK}, {Name: "two", Status: muster.CheckOK}}
+	ok := []model.CheckResult{{Name: "one", Status: model.CheckOK}, {Name: "two", Status: model.CheckOK}}
 	for _, c := range []struct {
 		name  string
-		spoil func(t *testing.T, h *host, s *muster.Service, well muster.ServiceReportInput)
+		spoil func(t *testing.T, h *host, s *model.Service, well model.ServiceReportInput)
 	}{
-		{"its health", func(t *testing.T, h *host, _ *muster.Service, well muster.ServiceReportInput) {
-			well.Health = muster.HealthBad
-			h.tell(t, muster.Running, well)
+		{"its health", func(t *testing.T, h *host, _ *model.Service, well model.ServiceReportInput) {
+			well.Health = model.HealthBad
+			h.tell(t, model.Running, well)
 		}},
-		{"a check that has run", func(t *testing.T, h *host, _ *muster.Service, well muster.ServiceReportInput) {
+		{"a check that has run", func(t *testing.T, h *host, _ *model.Service, well model.ServiceReportInput) {
 			well.Checks = ok[:1]
-			h.tell(t, muster.Running, well)
+			h.tell(t, model.Running, well)
 		}},
-		{"a check that is OK", func(t *testing.T, h *host, _ *muster.Service, well muster.ServiceReportInput) {
-			well.Checks = []muster.CheckResult{ok[0], {Name: "two", Status: muster.CheckWarning}}
-			h.tell(t, muster.Running, well)
+		{"a check that is OK", func(t *testing.T, h *host, _ *model.Service, well model.ServiceReportInput) {
+			well.Checks = []model.CheckResult{ok[0], {Name: "two", Status: model.CheckWarning}}
+			h.tell(t, model.Running, well)
 		}},
-		{"a process", func(t *testing.T, h *host, _ *muster.Service, well muster.ServiceReportInput) {
-			well.Status, well.PID = muster.ServiceRestarting, nil
-			h.tell(t, muster.Running, well)
+		{"a process", func(t *testing.T, h *host, _ *model.Service, well model.ServiceReportInput) {
+			well.Status, well.PID = model.ServiceRestarting, nil
+			h.tell(t, model.Running, well)
 		}},
-		{"an instance that runs", func(t *testing.T, h *host, _ *muster.Service, well muster.ServiceReportInput) {
-			h.tell(t, muster.Failed, well)
+		{"an instance that runs", func(t *testing.T, h *host, _ *model.Service, well model.ServiceReportInput) {
+			h.tell(t, model.Failed, well)
 		}},
-		{"somebody who wants it, while it drains", func(t *testing.T, h *host, s *muster.Service, well muster.ServiceReportInput) {
+		{"somebody who wants it, while it drains", func(t *testing.T, h *host, s *model.Service, well model.ServiceReportInput) {
 			if _, _, err := h.StopService(ctx, s.ID); err != nil {
 				t.Fatal(err)
 			}
-			h.tell(t, muster.Running, well)
+			h.tell(t, model.Running, well)
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := &feed{}
 				h := newHost(t, setup{feed: f})
-				s := registered(t, h, func(in *muster.DeployServiceInput) {
-					in.Checks = []muster.Check{{Name: "one", Kind: muster.TCPCheck}, {Name: "two", Kind: muster.TCPCheck}}
+				s := registered(t, h, func(in *model.DeployServiceInput) {
+					in.Checks = []model.Check{{Name: "one", Kind: model.TCPCheck}, {Name: "two", Kind: model.TCPCheck}}
 				})
-				well := said(s, muster.ServiceRunning, muster.HealthOK)
+				well := said(s, model.ServiceRunning, model.HealthOK)
 				well.Checks = ok
-				h.tell(t, muster.Running, well)
+				h.tell(t, model.Running, well)
 				wantEntries(t, h.world, "web", 1)
 				c.spoil(t, h, s, well)
 				wantEntries(t, h.world, "web", 0)
 				if kept := f.now(); len(kept) != 0 {
 					t.Errorf("the feed still keeps %+v", kept)
 				}
-				if now := h.Service(s.ID); now.Desired == muster.WantRunning && h.Instance(h.instance.ID).Status == muster.Running {
-					h.tell(t, muster.Running, well)
+				if now := h.Service(s.ID); now.Desired == model.WantRunning && h.Instance(h.instance.ID).Status == model.Running {
+					h.tell(t, model.Running, well)
 					wantEntries(t, h.world, "web", 1)
 				}
 			})
@@ -71,14 +71,14 @@ func TestGate_OpensOnceANodeIsHeardOf(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		again := setup{dir: t.TempDir(), feed: &feed{}}
 		h := newHost(t, again)
-		s := registered(t, h, func(in *muster.DeployServiceInput) { in.StableFor = 5 * time.Second })
-		h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+		s := registered(t, h, func(in *model.DeployServiceInput) { in.StableFor = 5 * time.Second })
+		h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 		wantEntries(t, h.world, "web", 0)
 		h.stop()
 		w := open(t, again)
 		time.Sleep(10 * time.Second)
 		wantEntries(t, w, "web", 0)
-		if _, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: h.node.UID, Incarnation: 1}); err != nil {
+		if _, err := w.Heartbeat(ctx, model.HeartbeatInput{UID: h.node.UID, Incarnation: 1}); err != nil {
 			t.Fatal(err)
 		}
 		wantEntries(t, w, "web", 1)
@@ -90,18 +90,18 @@ func TestGate_NeedsAReachablePortWhereThatIsAskedFor(t *testing.T) {
 	for asked, left := range map[bool]int{true: 0, false: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			h := newHost(t, setup{feed: &feed{}})
-			s := registered(t, h, func(in *muster.DeployServiceInput) { in.RequireReachable = asked })
-			h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+			s := registered(t, h, func(in *model.DeployServiceInput) { in.RequireReachable = asked })
+			h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 			wantEntries(t, h.world, "web", 1)
-			beat := func(conditions ...muster.NodeConditionInput) {
+			beat := func(conditions ...model.NodeConditionInput) {
 				t.Helper()
-				if _, err := h.Heartbeat(ctx, muster.HeartbeatInput{UID: h.node.UID, Incarnation: 1, Conditions: &conditions}); err != nil {
+				if _, err := h.Heartbeat(ctx, model.HeartbeatInput{UID: h.node.UID, Incarnation: 1, Conditions: &conditions}); err != nil {
 					t.Fatal(err)
 				}
 			}
-			beat(muster.NodeConditionInput{Code: muster.PortUnreachable, Object: "svc-99"})
+			beat(model.NodeConditionInput{Code: model.PortUnreachable, Object: "svc-99"})
 			wantEntries(t, h.world, "web", 1)
-			beat(muster.NodeConditionInput{Code: muster.PortUnreachable, Object: string(s.ID), Notice: true})
+			beat(model.NodeConditionInput{Code: model.PortUnreachable, Object: string(s.ID), Notice: true})
 			wantEntries(t, h.world, "web", left)
 			beat()
 			wantEntries(t, h.world, "web", 1)
@@ -112,7 +112,7 @@ func TestGate_NeedsAReachablePortWhereThatIsAskedFor(t *testing.T) {
 // The API cannot return a zero time, and answered INTERNAL.
 func TestRegistrations_BeforeTheFeedWasReached(t *testing.T) {
 	w := open(t, setup{feed: &feed{}})
-	found, err := w.Registrations(muster.RegistrationFilter{}, false)
+	found, err := w.Registrations(model.RegistrationFilter{}, false)
 	if err != nil || found.Complete || found.AsOf.IsZero() {
 		t.Errorf("found %+v, %v", found, err)
 	}

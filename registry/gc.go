@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -40,12 +40,12 @@ func (r *Registry) expire(ctx context.Context) {
 	}
 	err := r.system(ctx, func(v View, w *Writes) error {
 		if r.restoreIsOver(v, now) {
-			w.Condition(&muster.Condition{Name: muster.Restored, Status: muster.Clear, Since: state.Stamp(now), Reason: "every node has reported, and no instance or service is UNKNOWN"})
+			w.Condition(&model.Condition{Name: model.Restored, Status: model.Clear, Since: state.Stamp(now), Reason: "every node has reported, and no instance or service is UNKNOWN"})
 		}
 		for _, i := range r.overdue(v, now) {
 			next := i.Clone()
 			at := state.Stamp(now)
-			next.Status, next.StatusReason, next.EndedAt = muster.Failed, "no node fitted before its deadline", &at
+			next.Status, next.StatusReason, next.EndedAt = model.Failed, "no node fitted before its deadline", &at
 			w.Instance(next, next.StatusReason)
 		}
 		for _, i := range r.outlived(v, now) {
@@ -82,8 +82,8 @@ func (r *Registry) expire(ctx context.Context) {
 	}
 }
 
-func (r *Registry) overdue(v View, now time.Time) (due []*muster.Instance) {
-	for i := range v.InstancesIn(muster.Pending) {
+func (r *Registry) overdue(v View, now time.Time) (due []*model.Instance) {
+	for i := range v.InstancesIn(model.Pending) {
 		if i.QueueDeadline != nil && !now.Before(*i.QueueDeadline) {
 			due = append(due, i)
 		}
@@ -91,8 +91,8 @@ func (r *Registry) overdue(v View, now time.Time) (due []*muster.Instance) {
 	return due
 }
 
-func (r *Registry) outlived(v View, now time.Time) (due []*muster.Instance) {
-	for i := range v.InstancesIn(muster.Terminated) {
+func (r *Registry) outlived(v View, now time.Time) (due []*model.Instance) {
+	for i := range v.InstancesIn(model.Terminated) {
 		if r.hasOutlived(v, i, now) {
 			due = append(due, i)
 		}
@@ -101,23 +101,23 @@ func (r *Registry) outlived(v View, now time.Time) (due []*muster.Instance) {
 }
 
 // hasOutlived reports whether the retention of an instance has ended. It lasts while a node port of its services rests.
-func (r *Registry) hasOutlived(v View, i *muster.Instance, now time.Time) bool {
-	if i.Status != muster.Terminated || i.TerminatedAt == nil || now.Sub(*i.TerminatedAt) < r.opts.TerminatedTTL {
+func (r *Registry) hasOutlived(v View, i *model.Instance, now time.Time) bool {
+	if i.Status != model.Terminated || i.TerminatedAt == nil || now.Sub(*i.TerminatedAt) < r.opts.TerminatedTTL {
 		return false
 	}
 	if i.Lease > 0 { // its app waits for the end of the lease
 		return false
 	}
 	// Its services ended no later than it did, even if the clock was ahead when they were removed.
-	rests := func(s *muster.Service) bool { return r.ports().Rests(s, now) }
+	rests := func(s *model.Service) bool { return r.ports().Rests(s, now) }
 	return now.Sub(*i.TerminatedAt) >= r.opts.AddressRest || !slices.ContainsFunc(v.ServicesOf(i.ID), rests)
 }
 
 // buried returns the pruned nodes whose time to return has passed. A node is retained while an instance refers to it,
 // because its return could bring the instance back.
-func (r *Registry) buried(v View, now time.Time) (due []*muster.Node) {
+func (r *Registry) buried(v View, now time.Time) (due []*model.Node) {
 	for n := range v.Nodes() {
-		if n.Status == muster.Pruned && now.Sub(n.StatusSince) >= r.opts.Tombstone && !refersTo(v, n.UID) {
+		if n.Status == model.Pruned && now.Sub(n.StatusSince) >= r.opts.Tombstone && !refersTo(v, n.UID) {
 			due = append(due, n)
 		}
 	}
@@ -126,7 +126,7 @@ func (r *Registry) buried(v View, now time.Time) (due []*muster.Node) {
 
 // outlivedServices returns the removed services whose retention has ended. It leaves out services that are deleted with
 // their instances.
-func (r *Registry) outlivedServices(v View, now time.Time) (due []*muster.Service) {
+func (r *Registry) outlivedServices(v View, now time.Time) (due []*model.Service) {
 	for s := range v.Services() {
 		if s.RemovedAt == nil || now.Sub(*s.RemovedAt) < r.opts.TerminatedTTL || r.ports().Rests(s, now) {
 			continue
@@ -141,7 +141,7 @@ func (r *Registry) outlivedServices(v View, now time.Time) (due []*muster.Servic
 
 // endedKeys returns the revoked and expired keys whose retention has ended. Sessions, of which there can be many, are
 // retained for a shorter time; the audit still has the sign-ins.
-func (r *Registry) endedKeys(v View, now time.Time) (due []*muster.AccessKey) {
+func (r *Registry) endedKeys(v View, now time.Time) (due []*model.AccessKey) {
 	for k := range v.Keys() {
 		at := k.RevokedAt
 		if at == nil {
@@ -160,16 +160,16 @@ func (r *Registry) endedKeys(v View, now time.Time) (due []*muster.AccessKey) {
 
 // endedOverlaps returns the active keys whose former secret has expired. Deleting that secret is a change, which closes
 // the streams that it opened.
-func (r *Registry) endedOverlaps(v View, now time.Time) (due []*muster.AccessKey) {
+func (r *Registry) endedOverlaps(v View, now time.Time) (due []*model.AccessKey) {
 	for k := range v.Keys() {
-		if k.FormerUntil != nil && !now.Before(*k.FormerUntil) && k.StatusAt(now) == muster.KeyActive {
+		if k.FormerUntil != nil && !now.Before(*k.FormerUntil) && k.StatusAt(now) == model.KeyActive {
 			due = append(due, k)
 		}
 	}
 	return due
 }
 
-func (r *Registry) endedTokens(v View, now time.Time) (due []*muster.JoinToken) {
+func (r *Registry) endedTokens(v View, now time.Time) (due []*model.JoinToken) {
 	for t := range v.Tokens() {
 		if now.Sub(t.ExpiresAt) >= r.opts.KeepAudit {
 			due = append(due, t)
@@ -179,7 +179,7 @@ func (r *Registry) endedTokens(v View, now time.Time) (due []*muster.JoinToken) 
 }
 
 // refersTo reports whether an instance is on the node or pinned to it.
-func refersTo(v View, uid muster.NodeUID) bool {
+func refersTo(v View, uid model.NodeUID) bool {
 	if v.HasInstances(uid) {
 		return true // found by the index; this runs in each sweep
 	}
@@ -227,7 +227,7 @@ func (r *Registry) checkpoint(ctx context.Context) error {
 // compact deletes changes that exceed the retention. It raises the hub's floor first, so the hub never offers to resume
 // from a deleted change.
 func (r *Registry) compact(ctx context.Context) error {
-	_, _, err := r.Store.Compact(ctx, muster.Retention{
+	_, _, err := r.Store.Compact(ctx, model.Retention{
 		Keep: r.opts.KeepChanges, MaxAge: r.opts.KeepChangesFor, Now: r.opts.Now(), Raise: r.Hub.SetFloor,
 	})
 	return err

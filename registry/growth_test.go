@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
 )
@@ -27,17 +27,17 @@ func addEntries(t testing.TB, dir string, nodes int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &muster.Batch{Epoch: s.Epoch, Term: s.Term, From: s.Head.Revision, To: s.Head.Revision, Tag: "fedcba9876543210"}
+	b := &model.Batch{Epoch: s.Epoch, Term: s.Term, From: s.Head.Revision, To: s.Head.Revision, Tag: "fedcba9876543210"}
 	for k := range nodes * 10 {
 		b.To++
-		e := &muster.Entry{
+		e := &model.Entry{
 			Registration: grownEntry(fmt.Sprint("service", k/10), k).Registration(), Own: true, Origin: s.ClusterUID,
-			Owners: []string{muster.ManualOwner}, Status: muster.EntryRegistered, Revision: b.To,
+			Owners: []string{model.ManualOwner}, Status: model.EntryRegistered, Revision: b.To,
 		}
-		e.Key, e.Annotations = muster.OwnEntryKey(&e.Registration), muster.Map{}
+		e.Key, e.Annotations = model.OwnEntryKey(&e.Registration), model.Map{}
 		b.Entries = append(b.Entries, e)
-		b.Changes = append(b.Changes, &muster.Change{
-			Revision: b.To, At: s.Nodes[0].RegisteredAt, Kind: muster.KindRegistration, ObjectID: e.ObjectID(), Entry: e,
+		b.Changes = append(b.Changes, &model.Change{
+			Revision: b.To, At: s.Nodes[0].RegisteredAt, Kind: model.KindRegistration, ObjectID: e.ObjectID(), Entry: e,
 		})
 	}
 	if err := st.Commit(t.Context(), b); err != nil {
@@ -45,8 +45,8 @@ func addEntries(t testing.TB, dir string, nodes int) {
 	}
 }
 
-func grownEntry(service string, k int) *muster.RegisterInput {
-	return &muster.RegisterInput{
+func grownEntry(service string, k int) *model.RegisterInput {
+	return &model.RegisterInput{
 		Cluster: "prod", Protocol: "http", Service: service, Address: fmt.Sprintf("10.%d.%d.%d", k>>16, k>>8&255, k&255),
 	}
 }
@@ -62,9 +62,9 @@ func grown(t testing.TB, nodes int, s setup) (*world, map[string]func() error) {
 	next := func() int { k++; return k }
 	report := func() error {
 		sequence, epoch := int64(next()), w.ServerInfo().Epoch
-		_, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{
+		_, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{
 			UID: n.UID, Incarnation: 1, Sequence: sequence, Epoch: epoch,
-			Instances: []muster.InstanceReportInput{{Machine: i.Machine, Epoch: epoch, ID: i.ID, Generation: 1, Status: muster.Running, PID: new(int(sequence))}},
+			Instances: []model.InstanceReportInput{{Machine: i.Machine, Epoch: epoch, ID: i.ID, Generation: 1, Status: model.Running, PID: new(int(sequence))}},
 		})
 		return err
 	}
@@ -73,12 +73,12 @@ func grown(t testing.TB, nodes int, s setup) (*world, map[string]func() error) {
 	}
 	return w, map[string]func() error{
 		"heartbeat": func() error {
-			_, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: 1, Usage: &muster.UsageInput{}})
+			_, err := w.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1, Usage: &model.UsageInput{}})
 			return err
 		},
 		"assignments": func() error { _, err := w.Assignments(ctx, n.UID, 1); return err },
 		"lookUp": func() error {
-			found, err := w.Registrations(muster.RegistrationFilter{Service: fmt.Sprint("service", next()%100)}, false)
+			found, err := w.Registrations(model.RegistrationFilter{Service: fmt.Sprint("service", next()%100)}, false)
 			if err == nil && len(found.Entries) != 10 {
 				err = fmt.Errorf("%d entries", len(found.Entries))
 			}
@@ -88,13 +88,13 @@ func grown(t testing.TB, nodes int, s setup) (*world, map[string]func() error) {
 			in := grownEntry("new", next())
 			_, _, err := w.Register(ctx, *in)
 			if err == nil {
-				_, _, err = w.Deregister(ctx, muster.DeregisterInput{Cluster: in.Cluster, Protocol: in.Protocol, Service: in.Service, Address: in.Address})
+				_, _, err = w.Deregister(ctx, model.DeregisterInput{Cluster: in.Cluster, Protocol: in.Protocol, Service: in.Service, Address: in.Address})
 			}
 			return err
 		},
 		"report": report,
 		"launchAndTerminate": func() error {
-			launched, _, err := w.LaunchInstance(ctx, launch(muster.Nano))
+			launched, _, err := w.LaunchInstance(ctx, launch(model.Nano))
 			if err == nil {
 				_, _, err = w.TerminateInstance(ctx, launched.ID)
 			}
@@ -104,7 +104,7 @@ func grown(t testing.TB, nodes int, s setup) (*world, map[string]func() error) {
 			_, err := w.RegisterNode(ctx, nodeInput(fmt.Sprint("new-", next()), 4, 4096))
 			return err
 		},
-		"pageOfNodes": func() error { _, err := w.Nodes(nil, muster.PageInput{}); return err },
+		"pageOfNodes": func() error { _, err := w.Nodes(nil, model.PageInput{}); return err },
 	}
 }
 
@@ -184,7 +184,7 @@ func TestGrowth_AHeartbeatDoesNotVisitInstances(t *testing.T) {
 		read()
 		empty := read()
 		for range 50 {
-			w.launch(t, launch(muster.Nano))
+			w.launch(t, launch(model.Nano))
 		}
 		if full := read(); full != empty {
 			t.Errorf("a heartbeat reads %d rows on an empty node, and %d with 50 instances", empty, full)

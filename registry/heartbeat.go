@@ -5,25 +5,25 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // beats records the last heartbeat of each node. It is not part of the state, so a heartbeat waits for no commit.
 type beats struct {
 	mu   sync.RWMutex
-	last map[muster.NodeUID]*beat
+	last map[model.NodeUID]*beat
 }
 
 type beat struct {
 	mu      sync.Mutex
 	at      time.Time // with its monotonic part, to measure durations
 	flushed time.Time
-	skew    *time.Duration           // how far the node's clock is ahead
-	usage   *usage                   // nil: not reported
-	volumes []muster.VolumeDirectory // of the newest report
+	skew    *time.Duration          // how far the node's clock is ahead
+	usage   *usage                  // nil: not reported
+	volumes []model.VolumeDirectory // of the newest report
 	// conditions of the newest heartbeat; nil when there was none since the server started.
-	conditions []muster.NodeCondition
+	conditions []model.NodeCondition
 	swept      bool // the last sweep found the node UNHEALTHY
 	stopped    bool // the agent announced that it stops, and has sent nothing since
 	owes       bool // the node has not reported its instances since the registry was opened
@@ -35,14 +35,14 @@ type beat struct {
 	uncounted bool
 }
 
-func (b *beats) of(uid muster.NodeUID) *beat {
+func (b *beats) of(uid model.NodeUID) *beat {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	return b.last[uid]
 }
 
 // stamp records a heartbeat and reports whether it is the first since the server started.
-func (b *beats) stamp(uid muster.NodeUID, at time.Time) (first bool) {
+func (b *beats) stamp(uid model.NodeUID, at time.Time) (first bool) {
 	one := b.make(uid)
 	one.mu.Lock()
 	defer one.mu.Unlock()
@@ -52,7 +52,7 @@ func (b *beats) stamp(uid muster.NodeUID, at time.Time) (first bool) {
 }
 
 // stop records that the node's agent stops.
-func (b *beats) stop(uid muster.NodeUID) {
+func (b *beats) stop(uid model.NodeUID) {
 	one := b.make(uid)
 	one.mu.Lock()
 	defer one.mu.Unlock()
@@ -60,7 +60,7 @@ func (b *beats) stop(uid muster.NodeUID) {
 }
 
 // hasStopped reports whether the node's agent announced that it stops, and has sent nothing since.
-func (b *beats) hasStopped(uid muster.NodeUID) bool {
+func (b *beats) hasStopped(uid model.NodeUID) bool {
 	one := b.of(uid)
 	if one == nil {
 		return false
@@ -72,7 +72,7 @@ func (b *beats) hasStopped(uid muster.NodeUID) bool {
 
 // heard records that a node is alive. The first time after the server's start, it wakes the publish policy, because the
 // node's entries may be refreshed from now on.
-func (r *Registry) heard(uid muster.NodeUID) {
+func (r *Registry) heard(uid model.NodeUID) {
 	first := r.beats.stamp(uid, time.Now())
 	r.silent.end(uid)
 	if !first {
@@ -84,14 +84,14 @@ func (r *Registry) heard(uid muster.NodeUID) {
 	}
 }
 
-func (b *beats) make(uid muster.NodeUID) *beat {
+func (b *beats) make(uid model.NodeUID) *beat {
 	if one := b.of(uid); one != nil {
 		return one
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.last == nil {
-		b.last = map[muster.NodeUID]*beat{}
+		b.last = map[model.NodeUID]*beat{}
 	}
 	if b.last[uid] == nil {
 		b.last[uid] = &beat{}
@@ -101,7 +101,7 @@ func (b *beats) make(uid muster.NodeUID) *beat {
 
 // freshen restarts the prune clock of a silent node. With uncounted, the brake ignores the node until its next
 // heartbeat.
-func (b *beats) freshen(uid muster.NodeUID, now time.Time, uncounted bool) {
+func (b *beats) freshen(uid model.NodeUID, now time.Time, uncounted bool) {
 	one := b.make(uid)
 	one.mu.Lock()
 	defer one.mu.Unlock()
@@ -109,7 +109,7 @@ func (b *beats) freshen(uid muster.NodeUID, now time.Time, uncounted bool) {
 }
 
 // setSwept records whether a sweep found the node UNHEALTHY.
-func (b *beats) setSwept(uid muster.NodeUID, swept bool) {
+func (b *beats) setSwept(uid model.NodeUID, swept bool) {
 	if one := b.of(uid); one != nil || swept {
 		one = b.make(uid)
 		one.mu.Lock()
@@ -119,7 +119,7 @@ func (b *beats) setSwept(uid muster.NodeUID, swept bool) {
 }
 
 // copyOf returns the record of a node, or zero values when there is none.
-func (b *beats) copyOf(uid muster.NodeUID) (c struct {
+func (b *beats) copyOf(uid model.NodeUID) (c struct {
 	at, freshFrom    time.Time
 	skew             *time.Duration
 	swept, uncounted bool
@@ -135,7 +135,7 @@ func (b *beats) copyOf(uid muster.NodeUID) (c struct {
 }
 
 // reported records that a node has reported its instances.
-func (b *beats) reported(uid muster.NodeUID) {
+func (b *beats) reported(uid model.NodeUID) {
 	one := b.make(uid)
 	one.mu.Lock()
 	defer one.mu.Unlock()
@@ -143,7 +143,7 @@ func (b *beats) reported(uid muster.NodeUID) {
 }
 
 // owesReport reports whether a node that was known when the registry was opened has not reported its instances since.
-func (b *beats) owesReport(uid muster.NodeUID) bool {
+func (b *beats) owesReport(uid model.NodeUID) bool {
 	one := b.of(uid)
 	if one == nil {
 		return false
@@ -153,32 +153,32 @@ func (b *beats) owesReport(uid muster.NodeUID) bool {
 	return one.owes
 }
 
-func (b *beats) setSkew(uid muster.NodeUID, skew time.Duration) {
+func (b *beats) setSkew(uid model.NodeUID, skew time.Duration) {
 	one := b.make(uid)
 	one.mu.Lock()
 	defer one.mu.Unlock()
 	one.skew = &skew
 }
 
-func (b *beats) forget(uid muster.NodeUID) {
+func (b *beats) forget(uid model.NodeUID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.last, uid)
 }
 
 // seen returns the time of the node's last heartbeat since the server started, or zero when there was none.
-func (b *beats) seen(uid muster.NodeUID) time.Time { return b.copyOf(uid).at }
+func (b *beats) seen(uid model.NodeUID) time.Time { return b.copyOf(uid).at }
 
 // Heartbeat records that a node is alive and returns its agent's next steps. It reads only memory. UNKNOWN_NODE: the
 // agent must register again; SUPERSEDED: it must stop.
-func (r *Registry) Heartbeat(ctx context.Context, in muster.HeartbeatInput) (*muster.Beat, error) {
+func (r *Registry) Heartbeat(ctx context.Context, in model.HeartbeatInput) (*model.Beat, error) {
 	v := r.View()
 	n, err := r.speaker(ctx, v, in.UID, in.Incarnation)
 	if err != nil {
 		return nil, err
 	}
 	r.heard(n.UID)
-	if key := muster.PrincipalOf(ctx).Key; key != "" { // on a socket, it was authenticated only once
+	if key := model.PrincipalOf(ctx).Key; key != "" { // on a socket, it was authenticated only once
 		r.used.stamp(key, r.opts.Now())
 	}
 	if in.Stopping {
@@ -197,23 +197,23 @@ func (r *Registry) Heartbeat(ctx context.Context, in muster.HeartbeatInput) (*mu
 	if changed {
 		r.conditionChecks.add(n.UID)
 	}
-	if changed || n.Status == muster.Unhealthy {
+	if changed || n.Status == model.Unhealthy {
 		r.wakeSweeper()
 	}
 	u := v.Allocation(n.UID)
-	beat := &muster.Beat{NextBeatIn: r.opts.Liveness.Interval, Epoch: v.Meta().Lineage.Label(u.DesiredRevision), DesiredRevision: u.DesiredRevision, Peers: r.peersTag(v)}
+	beat := &model.Beat{NextBeatIn: r.opts.Liveness.Interval, Epoch: v.Meta().Lineage.Label(u.DesiredRevision), DesiredRevision: u.DesiredRevision, Peers: r.peersTag(v)}
 	if u.ReportIncarnation == in.Incarnation {
 		beat.ReportSequence = u.ReportSequence
 	}
 	return beat, nil
 }
 
-func unknownNode(uid muster.NodeUID) *muster.Error {
-	return muster.Errorf(muster.UnknownNode, "no node with the uid %q is registered: register the node again", uid)
+func unknownNode(uid model.NodeUID) *model.Error {
+	return model.Errorf(model.UnknownNode, "no node with the uid %q is registered: register the node again", uid)
 }
 
-func superseded(n *muster.Node) *muster.Error {
-	return muster.Errorf(muster.Superseded,
+func superseded(n *model.Node) *model.Error {
+	return model.Errorf(model.Superseded,
 		"node %s was registered by a newer agent process (incarnation %[2]d): stop this agent; "+
 			"if no other one runs and its state directory is an older copy, "+
 			`set "incarnation" in agent.json to %[2]d and start it again`,
@@ -222,7 +222,7 @@ func superseded(n *muster.Node) *muster.Error {
 
 // LastSeen returns the time of a node's last heartbeat. If there was none since the server started, it is the stored
 // time.
-func (r *Registry) LastSeen(n *muster.Node) time.Time {
+func (r *Registry) LastSeen(n *model.Node) time.Time {
 	if at := r.beats.seen(n.UID); !at.IsZero() {
 		return state.Stamp(at)
 	}
@@ -232,7 +232,7 @@ func (r *Registry) LastSeen(n *muster.Node) time.Time {
 // flushLastSeen stores the time of each node's last heartbeat, which people see after a restart. If it fails, the next
 // flush stores them.
 func (r *Registry) flushLastSeen(ctx context.Context) error {
-	heard, stored := map[muster.NodeUID]time.Time{}, map[muster.NodeUID]time.Time{}
+	heard, stored := map[model.NodeUID]time.Time{}, map[model.NodeUID]time.Time{}
 	for n := range r.View().LiveNodes() {
 		if at := r.beats.unflushed(n.UID); !at.IsZero() {
 			heard[n.UID], stored[n.UID] = at, state.Stamp(at)
@@ -251,7 +251,7 @@ func (r *Registry) flushLastSeen(ctx context.Context) error {
 }
 
 // unflushed returns the time of the node's last heartbeat if it has not been stored yet, otherwise zero.
-func (b *beats) unflushed(uid muster.NodeUID) time.Time {
+func (b *beats) unflushed(uid model.NodeUID) time.Time {
 	one := b.of(uid)
 	if one == nil {
 		return time.Time{}
@@ -265,7 +265,7 @@ func (b *beats) unflushed(uid muster.NodeUID) time.Time {
 }
 
 // flushed records that a heartbeat's time has been stored.
-func (b *beats) flushed(uid muster.NodeUID, at time.Time) {
+func (b *beats) flushed(uid model.NodeUID, at time.Time) {
 	if one := b.of(uid); one != nil {
 		one.mu.Lock()
 		defer one.mu.Unlock()

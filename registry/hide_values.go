@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Values are recognised whole from shortestHidden bytes on, and by any part of hiddenPart bytes, because nodes cut what
@@ -17,7 +17,7 @@ const shortestHidden, hiddenPart = 4, 12
 var passwordInURL = regexp.MustCompile(`://[^/\s:@]*:([^/\s]+)@`)
 
 // hiddenParts returns the names of variables by the parts of their values that may be in a text.
-func hiddenParts(text string, envs []muster.Map) map[string]string {
+func hiddenParts(text string, envs []model.Map) map[string]string {
 	var pairs [1 << 12]bool // of adjacent bytes in the text, hashed; they rule out most parts without an allocation
 	pairAt := func(s string, i int) *bool { return &pairs[(int(s[i])*61+int(s[i+1]))%len(pairs)] }
 	for i := range len(text) - 1 {
@@ -47,7 +47,7 @@ func hiddenParts(text string, envs []muster.Map) map[string]string {
 }
 
 // hideValues replaces the values of variables in a text by their names.
-func hideValues(text string, envs ...muster.Map) string {
+func hideValues(text string, envs ...model.Map) string {
 	if text == "" {
 		return text
 	}

@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -19,7 +19,7 @@ type once struct {
 }
 
 // newOnce returns nil when the request has no requestId.
-func (r *Registry) newOnce(p muster.Principal, id string, input any) *once {
+func (r *Registry) newOnce(p model.Principal, id string, input any) *once {
 	if id == "" {
 		return nil
 	}
@@ -40,7 +40,7 @@ func (o *once) earlier(v View) (string, error) {
 	case before == nil || o.now.Sub(before.At) >= o.ttl:
 		return "", nil
 	case before.Hash != o.hash && before.Hash != hashOf(firstFormat(o.input)):
-		return "", muster.Errorf(muster.Conflict,
+		return "", model.Errorf(model.Conflict,
 			"the requestId %q was already used with a different input, which created %s: use a new requestId",
 			o.id, before.ObjectID)
 	}
@@ -49,7 +49,7 @@ func (o *once) earlier(v View) (string, error) {
 
 func (o *once) record(w *Writes, objectID string) {
 	if o != nil {
-		w.Request(&muster.Request{Principal: o.principal, RequestID: o.id, Hash: o.hash, ObjectID: objectID, At: o.now})
+		w.Request(&model.Request{Principal: o.principal, RequestID: o.id, Hash: o.hash, ObjectID: objectID, At: o.now})
 	}
 }
 

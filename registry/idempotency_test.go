@@ -11,25 +11,25 @@ import (
 	"github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
 func TestCanonicalInput(t *testing.T) {
-	zero, drain := time.Duration(0), muster.DefaultDrainFor
+	zero, drain := time.Duration(0), model.DefaultDrainFor
 	for name, c := range map[string]struct {
 		input any
 		want  string
 	}{
-		"nothing":             {muster.DeployServiceInput{}, `{}`},
-		"empty lists":         {muster.LaunchInstanceInput{Image: "minimal", Command: []string{}, Env: muster.Map{}, Volumes: []muster.VolumeMount{}}, `{}`},
-		"a default":           {muster.DeployServiceInput{DrainFor: &drain}, `{}`},
-		"a zero that is none": {muster.DeployServiceInput{DrainFor: &zero}, `{"drainFor":0}`},
-		"an empty value":      {muster.LaunchInstanceInput{Image: "minimal", Env: muster.Map{"B": "", "A": "1"}}, `{"env":{"A":"1","B":""}}`},
-		"an empty word":       {muster.DeployServiceInput{Command: []string{"echo", ""}}, `{"command":["echo",""]}`},
-		"any free port":       {muster.DeployServiceInput{Publish: &muster.Published{Protocol: muster.TCP}}, `{"publish":{}}`},
-		"a moment":            {muster.CreateAccessKeyInput{ExpiresAt: new(time.Unix(0, 0).UTC())}, `{"expiresAt":"1970-01-01T00:00:00Z"}`},
-		"defaults in a list":  {muster.RegisterServiceInput{Checks: []muster.Check{{Tries: 1}, {Tries: 2}}}, `{"checks":[{"failAfter":0,"interval":0,"passAfter":0},{"failAfter":0,"interval":0,"passAfter":0,"tries":2}]}`},
+		"nothing":             {model.DeployServiceInput{}, `{}`},
+		"empty lists":         {model.LaunchInstanceInput{Image: "minimal", Command: []string{}, Env: model.Map{}, Volumes: []model.VolumeMount{}}, `{}`},
+		"a default":           {model.DeployServiceInput{DrainFor: &drain}, `{}`},
+		"a zero that is none": {model.DeployServiceInput{DrainFor: &zero}, `{"drainFor":0}`},
+		"an empty value":      {model.LaunchInstanceInput{Image: "minimal", Env: model.Map{"B": "", "A": "1"}}, `{"env":{"A":"1","B":""}}`},
+		"an empty word":       {model.DeployServiceInput{Command: []string{"echo", ""}}, `{"command":["echo",""]}`},
+		"any free port":       {model.DeployServiceInput{Publish: &model.Published{Protocol: model.TCP}}, `{"publish":{}}`},
+		"a moment":            {model.CreateAccessKeyInput{ExpiresAt: new(time.Unix(0, 0).UTC())}, `{"expiresAt":"1970-01-01T00:00:00Z"}`},
+		"defaults in a list":  {model.RegisterServiceInput{Checks: []model.Check{{Tries: 1}, {Tries: 2}}}, `{"checks":[{"failAfter":0,"interval":0,"passAfter":0},{"failAfter":0,"interval":0,"passAfter":0,"tries":2}]}`},
 	} {
 		if got := registry.CanonicalInput(c.input); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
@@ -49,13 +49,13 @@ func TestCanonicalInput_Defaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	inputs := map[string]reflect.Type{
-		"launchInstance":  reflect.TypeFor[muster.LaunchInstanceInput](),
-		"deployService":   reflect.TypeFor[muster.DeployServiceInput](),
-		"registerService": reflect.TypeFor[muster.RegisterServiceInput](),
-		"createAccessKey": reflect.TypeFor[muster.CreateAccessKeyInput](),
-		"deployApp":       reflect.TypeFor[muster.DeployAppInput](),
-		"rollbackApp":     reflect.TypeFor[muster.RollbackAppInput](),
-		"restartApp":      reflect.TypeFor[muster.RestartAppInput](),
+		"launchInstance":  reflect.TypeFor[model.LaunchInstanceInput](),
+		"deployService":   reflect.TypeFor[model.DeployServiceInput](),
+		"registerService": reflect.TypeFor[model.RegisterServiceInput](),
+		"createAccessKey": reflect.TypeFor[model.CreateAccessKeyInput](),
+		"deployApp":       reflect.TypeFor[model.DeployAppInput](),
+		"rollbackApp":     reflect.TypeFor[model.RollbackAppInput](),
+		"restartApp":      reflect.TypeFor[model.RestartAppInput](),
 	}
 	for _, mutation := range schema.Mutation.Fields {
 		input := mutation.Arguments.ForName("input")

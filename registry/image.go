@@ -4,14 +4,14 @@ import (
 	"context"
 	"reflect"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Image returns the server's image of that name, else the image pulled from that reference, else nil.
-func (r *Registry) Image(name string) *muster.Image { return r.namedImage(r.View(), name) }
+func (r *Registry) Image(name string) *model.Image { return r.namedImage(r.View(), name) }
 
-func (r *Registry) namedImage(v View, name string) *muster.Image {
+func (r *Registry) namedImage(v View, name string) *model.Image {
 	if i := v.Image(name); i != nil {
 		return i
 	}
@@ -19,7 +19,7 @@ func (r *Registry) namedImage(v View, name string) *muster.Image {
 }
 
 // SharedSize returns the bytes of an image that the server stores for other images too.
-func (r *Registry) SharedSize(i *muster.Image) (shared int64) {
+func (r *Registry) SharedSize(i *model.Image) (shared int64) {
 	own := map[string]int64{}
 	if i.OCI != nil {
 		for _, l := range i.OCI.Layers {
@@ -46,15 +46,15 @@ func (r *Registry) StoredLayers(ctx context.Context, digests []string) ([]string
 	if err := r.mayPull(ctx); err != nil {
 		return nil, err
 	}
-	if len(digests) > muster.MaxReported {
-		return nil, muster.InvalidField("digests",
-			"there are %d, at most %d are allowed", len(digests), muster.MaxReported)
+	if len(digests) > model.MaxReported {
+		return nil, model.InvalidField("digests",
+			"there are %d, at most %d are allowed", len(digests), model.MaxReported)
 	}
 	return r.ImageSource.HasLayers(digests), nil
 }
 
 // Images returns a page of the server's images in order of their name.
-func (r *Registry) Images(page muster.PageInput) (*muster.ImageConnection, error) {
+func (r *Registry) Images(page model.PageInput) (*model.ImageConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -64,29 +64,29 @@ func (r *Registry) Images(page muster.PageInput) (*muster.ImageConnection, error
 		return nil, err
 	}
 	v := r.View()
-	images, info := take(state.Where(v.ImagesFrom(after), func(i *muster.Image) bool { return i.Name != after }),
-		limit, after, func(i *muster.Image) string { return imageEdge + i.Name })
-	c := &muster.ImageConnection{Edges: make([]*muster.ImageEdge, 0, len(images)), PageInfo: info, Count: func() int { return count(v.Images()) }}
+	images, info := take(state.Where(v.ImagesFrom(after), func(i *model.Image) bool { return i.Name != after }),
+		limit, after, func(i *model.Image) string { return imageEdge + i.Name })
+	c := &model.ImageConnection{Edges: make([]*model.ImageEdge, 0, len(images)), PageInfo: info, Count: func() int { return count(v.Images()) }}
 	for _, i := range images {
-		c.Edges = append(c.Edges, &muster.ImageEdge{Cursor: edge(imageEdge + i.Name), Node: i})
+		c.Edges = append(c.Edges, &model.ImageEdge{Cursor: edge(imageEdge + i.Name), Node: i})
 	}
 	return c, nil
 }
 
 // PutImage gives a stored archive a name. If the name belonged to another archive, it moves; instances launched from
 // that archive are not affected. Importing the same archive again changes nothing.
-func (r *Registry) PutImage(ctx context.Context, in muster.Image) (*muster.Image, int64, error) {
+func (r *Registry) PutImage(ctx context.Context, in model.Image) (*model.Image, int64, error) {
 	if err := wholeCluster(ctx); err != nil {
 		return nil, 0, err
 	}
-	if err := muster.CheckImageName("name", in.Name); err != nil {
+	if err := model.CheckImageName("name", in.Name); err != nil {
 		return nil, 0, err
 	}
-	if err := muster.CheckDigest("digest", in.Digest); err != nil {
+	if err := model.CheckDigest("digest", in.Digest); err != nil {
 		return nil, 0, err
 	}
-	in.Source = muster.Printable(in.Source, muster.MaxReasonBytes)
-	var out *muster.Image
+	in.Source = model.Printable(in.Source, model.MaxReasonBytes)
+	var out *model.Image
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		before := v.Image(in.Name)
 		if before != nil && before.Digest == in.Digest && reflect.DeepEqual(before.OCI, in.OCI) {
@@ -114,19 +114,19 @@ func (r *Registry) PutImage(ctx context.Context, in muster.Image) (*muster.Image
 
 // RemoveImage deletes an image's name, so that no new instance can be launched from it. It returns the image and the
 // number of instances that still use its archive, which is retained until they are terminated.
-func (r *Registry) RemoveImage(ctx context.Context, name string) (out *muster.Image, usedBy int, revision int64, err error) {
+func (r *Registry) RemoveImage(ctx context.Context, name string) (out *model.Image, usedBy int, revision int64, err error) {
 	if err := wholeCluster(ctx); err != nil {
 		return nil, 0, 0, err
 	}
-	if err := muster.CheckImageName("name", name); err != nil {
+	if err := model.CheckImageName("name", name); err != nil {
 		return nil, 0, 0, err
 	}
 	revision, err = r.mutate(ctx, func(v View, w *Writes) error {
 		if out = r.namedImage(v, name); out == nil {
-			return muster.Errorf(muster.NotFound, "there is no image %q: see the list of images", name)
+			return model.Errorf(model.NotFound, "there is no image %q: see the list of images", name)
 		}
 		usedBy = count(state.Where(v.Instances(),
-			func(i *muster.Instance) bool { return i.ImageDigest == out.Digest && i.Status != muster.Terminated }))
+			func(i *model.Instance) bool { return i.ImageDigest == out.Digest && i.Status != model.Terminated }))
 		gone := *out
 		w.ForgetImage(&gone, "removed")
 		return nil
@@ -152,7 +152,7 @@ func imageDigests(v View) map[string]bool {
 		needed[i.Digest] = true
 	}
 	for i := range v.Instances() {
-		if i.ImageDigest != "" && i.Status != muster.Terminated {
+		if i.ImageDigest != "" && i.Status != model.Terminated {
 			needed[i.ImageDigest] = true
 		}
 	}

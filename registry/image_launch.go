@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/imageref"
+	"github.com/muster-cloud/muster/model"
 )
 
 // launchWait is the time for which a launch waits for the pull of its image.
@@ -17,18 +17,18 @@ const launchWait = 3 * time.Second
 
 // findImage returns the server's image that a name or reference means in a launch, or nil. A name that the server or a
 // node has wins over a reference.
-func (r *Registry) findImage(v View, name string) *muster.Image {
+func (r *Registry) findImage(v View, name string) *model.Image {
 	if i := v.Image(name); i != nil {
 		return i
 	}
-	if name == muster.DefaultImage || isLocalImage(v, name) {
+	if name == model.DefaultImage || isLocalImage(v, name) {
 		return nil
 	}
 	return r.referenced(v, name)
 }
 
 // referenced returns the image that was pulled from a reference, or nil.
-func (r *Registry) referenced(v View, reference string) *muster.Image {
+func (r *Registry) referenced(v View, reference string) *model.Image {
 	ref, err := imageref.Parse(reference)
 	if err != nil {
 		return nil
@@ -55,9 +55,9 @@ func isLocalImage(v View, name string) bool {
 
 // provideImage pulls the image of a launch if the cluster lacks it. While the pull continues, the error has its id as
 // the detail "pulling".
-func (r *Registry) provideImage(ctx context.Context, in *muster.LaunchInstanceInput) error {
-	v, plain := r.View(), muster.CheckName("image", in.Image) == nil
-	if in.Image == muster.DefaultImage || r.findImage(v, in.Image) != nil || isLocalImage(v, in.Image) {
+func (r *Registry) provideImage(ctx context.Context, in *model.LaunchInstanceInput) error {
+	v, plain := r.View(), model.CheckName("image", in.Image) == nil
+	if in.Image == model.DefaultImage || r.findImage(v, in.Image) != nil || isLocalImage(v, in.Image) {
 		return nil
 	}
 	// With Queue or without nodes, a plain name waits for an import or for a node that has it.
@@ -65,15 +65,15 @@ func (r *Registry) provideImage(ctx context.Context, in *muster.LaunchInstanceIn
 	if plain && (bad != nil || in.Queue || count(v.LiveNodes()) == 0 || r.opts.DefaultRegistry == "") {
 		return nil
 	}
-	pulled, _, err := r.pullImage(ctx, muster.PullImageInput{Reference: in.Image, Wait: new(launchWait)}, true)
-	if known, ok := errors.AsType[*muster.Error](err); ok && plain {
-		return muster.InvalidField("image", "%s; it cannot be pulled either: %s", noImage(v, in.Image), known.Message)
+	pulled, _, err := r.pullImage(ctx, model.PullImageInput{Reference: in.Image, Wait: new(launchWait)}, true)
+	if known, ok := errors.AsType[*model.Error](err); ok && plain {
+		return model.InvalidField("image", "%s; it cannot be pulled either: %s", noImage(v, in.Image), known.Message)
 	}
 	if err != nil || pulled.Image != nil {
 		return err
 	}
-	return &muster.Error{
-		Code: muster.Unavailable,
+	return &model.Error{
+		Code: model.Unavailable,
 		Message: fmt.Sprintf("the server is pulling %s (%d of %d MiB): repeat the request, or follow it with pullImage",
 			pulled.Reference, pulled.Bytes>>20, pulled.Total>>20),
 		Details: map[string]any{"pulling": pulled.ID},
@@ -82,11 +82,11 @@ func (r *Registry) provideImage(ctx context.Context, in *muster.LaunchInstanceIn
 
 // checkImage refuses an image that neither the server nor a node has. With Queue it accepts any name, because the image
 // may be imported while the instance waits.
-func checkImage(v View, in *muster.LaunchInstanceInput) error {
+func checkImage(v View, in *model.LaunchInstanceInput) error {
 	if in.Queue || isLocalImage(v, in.Image) || count(v.LiveNodes()) == 0 { // NO_CAPACITY explains the last better
 		return nil
 	}
-	return muster.InvalidField("image", "%s; use one of these, or import it", noImage(v, in.Image))
+	return model.InvalidField("image", "%s; use one of these, or import it", noImage(v, in.Image))
 }
 
 // noImage says that the cluster lacks an image, and which ones it has.
@@ -115,14 +115,14 @@ func noImage(v View, name string) string {
 
 // applyImage gives a new instance what its image determines. An OCI image is pinned at once, because the settings of
 // the instance and of its service follow from it.
-func (r *Registry) applyImage(v View, i *muster.Instance, in *muster.LaunchInstanceInput) error {
+func (r *Registry) applyImage(v View, i *model.Instance, in *model.LaunchInstanceInput) error {
 	image := r.findImage(v, in.Image)
 	if err := checkEnvNames(i.EnvNames, image); err != nil {
 		return err
 	}
 	if image == nil || image.OCI == nil {
 		if len(in.Entrypoint) > 0 {
-			return muster.InvalidField("entrypoint",
+			return model.InvalidField("entrypoint",
 				"it replaces the entrypoint of an OCI image, and %s is none; give the whole command instead", in.Image)
 		}
 		if image == nil {
@@ -137,40 +137,40 @@ func (r *Registry) applyImage(v View, i *muster.Instance, in *muster.LaunchInsta
 }
 
 // checkEnvNames refuses variables with a dot, except for the programs of an OCI image. image may be nil.
-func checkEnvNames(names []string, image *muster.Image) error {
+func checkEnvNames(names []string, image *model.Image) error {
 	if n := slices.IndexFunc(names, hasDot); n >= 0 && (image == nil || image.OCI == nil || image.Boot) {
-		return muster.InvalidField("env", "%q cannot be the name of a variable with this image; "+
+		return model.InvalidField("env", "%q cannot be the name of a variable with this image; "+
 			"use letters, digits and underscores, with no digit first", names[n])
 	}
 	return nil
 }
 
 // addImageVolumes mounts a volume at each path. Their names begin with owner.
-func addImageVolumes(v View, i *muster.Instance, owner string, paths []string) error {
+func addImageVolumes(v View, i *model.Instance, owner string, paths []string) error {
 	for _, path := range paths {
 		name, err := imageVolume(v, owner, path)
 		if err != nil {
 			return err
 		}
-		i.Volumes = append(i.Volumes, muster.VolumeMount{Name: name, Path: path})
+		i.Volumes = append(i.Volumes, model.VolumeMount{Name: name, Path: path})
 	}
-	return muster.CheckVolumeMounts("volumes", i.Volumes)
+	return model.CheckVolumeMounts("volumes", i.Volumes)
 }
 
 // imageVolume returns the volume for a VOLUME of an instance's image. An instance gets the volume of its predecessor of
 // the same name, but only when that is gone: two databases would destroy it.
 func imageVolume(v View, owner, path string) (string, error) {
-	name := muster.ImageVolume(owner, path)
+	name := model.ImageVolume(owner, path)
 	for other := range v.Instances() {
-		uses := slices.ContainsFunc(other.Volumes, func(m muster.VolumeMount) bool { return m.Name == name })
+		uses := slices.ContainsFunc(other.Volumes, func(m model.VolumeMount) bool { return m.Name == name })
 		switch {
-		case !uses || other.Status == muster.Terminated || isAbandoned(v, other) || isSetAside(v, other.NodeUID, name):
+		case !uses || other.Status == model.Terminated || isAbandoned(v, other) || isSetAside(v, other.NodeUID, name):
 		case isBeforeDeployOf(v, other, owner):
-		case other.Status == muster.Terminating || endsWith(v, other.ID):
-			return "", muster.Errorf(muster.Conflict, "the volume %s still belongs to instance %s, which is being "+
+		case other.Status == model.Terminating || endsWith(v, other.ID):
+			return "", model.Errorf(model.Conflict, "the volume %s still belongs to instance %s, which is being "+
 				"removed: try again when it is TERMINATED, to continue with its data", name, other.ID)
 		default:
-			return "", muster.Errorf(muster.Conflict, "the image keeps %s in the volume %s, which instance %s uses: "+
+			return "", model.Errorf(model.Conflict, "the image keeps %s in the volume %s, which instance %s uses: "+
 				"to continue with its data, remove that first; for a second copy, choose another name",
 				path, name, other.ID)
 		}
@@ -179,14 +179,14 @@ func imageVolume(v View, owner, path string) (string, error) {
 }
 
 // isBeforeDeployOf reports whether an instance runs the beforeDeploy of the app whose first replica is owner.
-func isBeforeDeployOf(v View, i *muster.Instance, owner string) bool {
+func isBeforeDeployOf(v View, i *model.Instance, owner string) bool {
 	a := appOf(v, i)
 	return a != nil && replicaIn(v, i).Replica.Number == 0 && volumeOwner(a, 1) == owner
 }
 
 // pinned returns the digest and the architectures of the image that an instance gets when it is placed. The digest is
 // empty for an image of a node.
-func pinned(v View, i *muster.Instance) (digest string, architectures []string) {
+func pinned(v View, i *model.Instance) (digest string, architectures []string) {
 	image := v.Image(i.BaseImage)
 	switch {
 	case i.ImageDigest != "" && (image == nil || image.Digest != i.ImageDigest):
@@ -200,11 +200,11 @@ func pinned(v View, i *muster.Instance) (digest string, architectures []string) 
 }
 
 // unfitFor returns the reason against a node that cannot run an image with these architectures, or "".
-func unfitFor(n *muster.Node, architectures []string) string {
+func unfitFor(n *model.Node, architectures []string) string {
 	if architectures == nil {
 		return ""
 	}
-	if reason := lacking(n, []string{muster.FeatureOCIImages}); reason != "" {
+	if reason := lacking(n, []string{model.FeatureOCIImages}); reason != "" {
 		return reason
 	}
 	if !slices.Contains(architectures, n.Architecture()) {

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/imageref"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -21,13 +21,13 @@ type tags struct {
 }
 
 type tagLookup struct {
-	get     func() *muster.ImageTag
+	get     func() *model.ImageTag
 	expires time.Time // zero while it runs
 }
 
 // ImageTag asks the registry of an image for the present digest of its tag. It returns nil if the image does not exist,
 // or was not pulled by a tag.
-func (r *Registry) ImageTag(ctx context.Context, name string) *muster.ImageTag {
+func (r *Registry) ImageTag(ctx context.Context, name string) *model.ImageTag {
 	image := r.Image(name)
 	if image == nil || image.OCI == nil || r.ImageSource == nil || r.Logins == nil {
 		return nil
@@ -45,23 +45,23 @@ func (r *Registry) ImageTag(ctx context.Context, name string) *muster.ImageTag {
 	l := r.tags.latest[ref.String()]
 	if l == nil {
 		l = &tagLookup{}
-		l.get = sync.OnceValue(func() *muster.ImageTag { return r.lookUpTag(context.WithoutCancel(ctx), ref, l) })
+		l.get = sync.OnceValue(func() *model.ImageTag { return r.lookUpTag(context.WithoutCancel(ctx), ref, l) })
 		r.tags.latest[ref.String()] = l
 	}
 	r.tags.mu.Unlock()
 	return l.get()
 }
 
-func (r *Registry) lookUpTag(ctx context.Context, ref imageref.Ref, l *tagLookup) *muster.ImageTag {
+func (r *Registry) lookUpTag(ctx context.Context, ref imageref.Ref, l *tagLookup) *model.ImageTag {
 	ctx, cancel := context.WithTimeout(ctx, tagTime)
 	defer cancel()
-	var tag muster.ImageTag
+	var tag model.ImageTag
 	login, _, err := r.login(ctx, ref.Registry)
 	if err == nil {
 		tag.Digest, err = r.ImageSource.Digest(ctx, ref.String(), login)
 	}
 	if err != nil {
-		tag = muster.ImageTag{Problem: reasonOf(err)}
+		tag = model.ImageTag{Problem: reasonOf(err)}
 	}
 	r.tags.mu.Lock()
 	defer r.tags.mu.Unlock()

@@ -6,14 +6,14 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 func digest(digit string) string { return "sha256:" + strings.Repeat(digit, 64) }
 
-func (w *world) put(t testing.TB, name, digest string) *muster.Image {
+func (w *world) put(t testing.TB, name, digest string) *model.Image {
 	t.Helper()
-	i, _, err := w.PutImage(ctx, muster.Image{Name: name, Digest: digest, Size: 1000, UnpackedSize: 4000, Entries: 3, Source: "a test"})
+	i, _, err := w.PutImage(ctx, model.Image{Name: name, Digest: digest, Size: 1000, UnpackedSize: 4000, Entries: 3, Source: "a test"})
 	if err != nil {
 		t.Fatalf("put %s: %v", name, err)
 	}
@@ -29,8 +29,8 @@ func TestImages_AreKept(t *testing.T) {
 	}
 	w.put(t, "base", digest("b"))
 	newer := w.put(t, "web", digest("c"))
-	for name, in := range map[string]muster.Image{"a name": {Name: "../web", Digest: digest("a")}, "a digest": {Name: "web", Digest: "sha256:abc"}} {
-		if _, _, err := w.PutImage(ctx, in); muster.CodeOf(err) != muster.Invalid {
+	for name, in := range map[string]model.Image{"a name": {Name: "../web", Digest: digest("a")}, "a digest": {Name: "web", Digest: "sha256:abc"}} {
+		if _, _, err := w.PutImage(ctx, in); model.CodeOf(err) != model.Invalid {
 			t.Errorf("%s that is none: %v", name, err)
 		}
 	}
@@ -40,11 +40,11 @@ func TestImages_AreKept(t *testing.T) {
 		t.Errorf("after a restart it is %+v, want %+v", got, newer)
 	}
 	one := 1
-	page, err := w.Images(muster.PageInput{First: &one})
+	page, err := w.Images(model.PageInput{First: &one})
 	if err != nil || len(page.Edges) != 1 || page.Edges[0].Node.Name != "base" || page.TotalCount() != 2 || !page.PageInfo.HasNextPage {
 		t.Fatalf("the first page is %+v, %v", page, err)
 	}
-	page, err = w.Images(muster.PageInput{First: &one, After: page.PageInfo.EndCursor})
+	page, err = w.Images(model.PageInput{First: &one, After: page.PageInfo.EndCursor})
 	if err != nil || len(page.Edges) != 1 || page.Edges[0].Node.Name != "web" || page.PageInfo.HasNextPage {
 		t.Fatalf("the second page is %+v, %v", page, err)
 	}
@@ -52,7 +52,7 @@ func TestImages_AreKept(t *testing.T) {
 		t.Errorf("remove: %d use it, %v", used, err)
 	}
 	_, _, _, err = w.RemoveImage(ctx, "base")
-	wantCode(t, err, muster.NotFound)
+	wantCode(t, err, model.NotFound)
 	id := "image/web"
 	changes, err := w.Changes(ctx, nil, &id, nil)
 	if err != nil || len(changes.Edges) != 2 || changes.Edges[1].Node.Reason != "imported anew" || changes.Edges[1].Node.PreviousRevision != first.Revision {
@@ -80,15 +80,15 @@ func TestImages_OfOneNameAtOnce(t *testing.T) {
 func TestImages_AnInstanceKeepsItsVersion(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 8, 8192)
-	in := launch(muster.Nano)
+	in := launch(model.Nano)
 	in.Image = "web"
 	_, _, err := w.LaunchInstance(ctx, in)
-	wantCode(t, err, muster.Invalid)
+	wantCode(t, err, model.Invalid)
 	w.put(t, "web", digest("a"))
 	old := w.launch(t, in)
 	w.put(t, "web", digest("b"))
 	next := w.launch(t, in)
-	own := w.launch(t, launch(muster.Nano))
+	own := w.launch(t, launch(model.Nano))
 	if old.ImageDigest != digest("a") || next.ImageDigest != digest("b") || own.ImageDigest != "" {
 		t.Errorf("they start from %q, %q and %q", old.ImageDigest, next.ImageDigest, own.ImageDigest)
 	}
@@ -96,7 +96,7 @@ func TestImages_AnInstanceKeepsItsVersion(t *testing.T) {
 		t.Errorf("of the newest version it is said that %d use it, %v", used, err)
 	}
 	_, _, err = w.LaunchInstance(ctx, in)
-	wantCode(t, err, muster.Invalid)
+	wantCode(t, err, model.Invalid)
 	again, _, err := w.RestartInstance(ctx, old.ID)
 	if err != nil || again.ImageDigest != digest("a") {
 		t.Errorf("restarted it starts from %q, %v", again.ImageDigest, err)
@@ -115,7 +115,7 @@ func TestImages_AnInstanceKeepsItsVersion(t *testing.T) {
 	if need := w.ImageDigests(); len(need) != 2 {
 		t.Errorf("while it is terminating needed is %v", need)
 	}
-	w.report(t, n, 1, map[muster.InstanceID]muster.InstanceStatus{next.ID: muster.Running, own.ID: muster.Running})
+	w.report(t, n, 1, map[model.InstanceID]model.InstanceStatus{next.ID: model.Running, own.ID: model.Running})
 	if need := w.ImageDigests(); len(need) != 1 || !need[digest("b")] {
 		t.Errorf("once it is terminated needed is %v", need)
 	}
@@ -124,14 +124,14 @@ func TestImages_AnInstanceKeepsItsVersion(t *testing.T) {
 func TestImages_AnImportPlacesThoseThatWaitForIt(t *testing.T) {
 	w := open(t, setup{})
 	w.join(t, "n1", 8, 8192)
-	in := launch(muster.Nano)
+	in := launch(model.Nano)
 	in.Image, in.Queue = "web", true
 	waits := w.launch(t, in)
-	if waits.Status != muster.Pending || waits.ImageDigest != "" {
+	if waits.Status != model.Pending || waits.ImageDigest != "" {
 		t.Fatalf("it is %+v", waits)
 	}
 	w.put(t, "web", digest("a"))
-	if got := w.Instance(waits.ID); got.Status != muster.Provisioning || got.ImageDigest != digest("a") {
+	if got := w.Instance(waits.ID); got.Status != model.Provisioning || got.ImageDigest != digest("a") {
 		t.Errorf("after the import it is %s of %q", got.Status, got.ImageDigest)
 	}
 }
@@ -140,15 +140,15 @@ func TestImages_TheReasonOfProvisioningIsShown(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 8, 8192)
 	w.put(t, "web", digest("a"))
-	in := launch(muster.Nano)
+	in := launch(model.Nano)
 	in.Image = "web"
 	i := w.launch(t, in)
-	tell := func(sequence int64, status muster.InstanceStatus, reason string) {
+	tell := func(sequence int64, status model.InstanceStatus, reason string) {
 		t.Helper()
-		_, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{
+		_, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{
 			UID: n.UID, Incarnation: n.Incarnation, Sequence: sequence, Epoch: w.ServerInfo().Epoch, AppliedRevision: w.DesiredRevision(n),
-			Images: []string{"minimal", muster.ImageRef("web", digest("a"))},
-			Instances: []muster.InstanceReportInput{{
+			Images: []string{"minimal", model.ImageRef("web", digest("a"))},
+			Instances: []model.InstanceReportInput{{
 				Machine: i.Machine, Epoch: w.ServerInfo().Epoch, ID: i.ID, Generation: 1, Status: status, Reason: reason, ImageDigest: digest("a"),
 			}},
 		})
@@ -156,12 +156,12 @@ func TestImages_TheReasonOfProvisioningIsShown(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	tell(1, muster.Provisioning, "pulling image web")
-	if got := w.Instance(i.ID); got.Status != muster.Provisioning || got.StatusReason != "pulling image web" {
+	tell(1, model.Provisioning, "pulling image web")
+	if got := w.Instance(i.ID); got.Status != model.Provisioning || got.StatusReason != "pulling image web" {
 		t.Errorf("it is %s: %s", got.Status, got.StatusReason)
 	}
-	tell(2, muster.Running, "")
-	if got := w.Instance(i.ID); got.Status != muster.Running || got.StatusReason != "" {
+	tell(2, model.Running, "")
+	if got := w.Instance(i.ID); got.Status != model.Running || got.StatusReason != "" {
 		t.Errorf("it is %s: %s", got.Status, got.StatusReason)
 	}
 	if !w.Node("n1").HasImage("other name", digest("a")) || w.Node("n1").HasImage("web", "") {
@@ -173,10 +173,10 @@ func TestImages_TheReasonOfProvisioningIsShown(t *testing.T) {
 func TestImages_AnAdoptedInstanceKeepsItsImage(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 8, 8192)
-	_, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{
+	_, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{
 		UID: n.UID, Incarnation: n.Incarnation, Sequence: 1, Epoch: w.ServerInfo().Epoch,
-		Instances: []muster.InstanceReportInput{{
-			Machine: "other-i-7-1", Epoch: "another", ID: "i-7", Generation: 1, Status: muster.Running,
+		Instances: []model.InstanceReportInput{{
+			Machine: "other-i-7-1", Epoch: "another", ID: "i-7", Generation: 1, Status: model.Running,
 			BaseImage: "web", ImageDigest: digest("a"), CPULimit: 25, MemLimitMB: 128,
 		}},
 	})

@@ -5,16 +5,16 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Instance returns the instance, or nil when there is none.
-func (s Seen) Instance(id muster.InstanceID) *muster.Instance { return s.view().Instance(id) }
+func (s Seen) Instance(id model.InstanceID) *model.Instance { return s.view().Instance(id) }
 
 // Instances returns a page of the instances in order of their number.
-func (s Seen) Instances(f *muster.InstanceFilter, page muster.PageInput) (*muster.InstanceConnection, error) {
+func (s Seen) Instances(f *model.InstanceFilter, page model.PageInput) (*model.InstanceConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -28,8 +28,8 @@ func (s Seen) Instances(f *muster.InstanceFilter, page muster.PageInput) (*muste
 	if err != nil {
 		return nil, err
 	}
-	id := muster.InstanceID(after)
-	past := func(i *muster.Instance) bool {
+	id := model.InstanceID(after)
+	past := func(i *model.Instance) bool {
 		return after == "" || slices.Compare(state.InstanceNumber(i.ID), state.InstanceNumber(id)) > 0
 	}
 	from, all := v.InstancesFrom(id), v.Instances()
@@ -40,18 +40,18 @@ func (s Seen) Instances(f *muster.InstanceFilter, page muster.PageInput) (*muste
 		all = v.InstancesNamed(*f.Name)
 		from = all
 	}
-	instances, info := take(state.Where(from, func(i *muster.Instance) bool { return past(i) && f.Matches(i) }),
+	instances, info := take(state.Where(from, func(i *model.Instance) bool { return past(i) && f.Matches(i) }),
 		limit, after,
-		func(i *muster.Instance) string { return string(i.ID) })
-	c := &muster.InstanceConnection{Edges: make([]*muster.InstanceEdge, 0, len(instances)), PageInfo: info, Count: func() int { return count(state.Where(all, f.Matches)) }}
+		func(i *model.Instance) string { return string(i.ID) })
+	c := &model.InstanceConnection{Edges: make([]*model.InstanceEdge, 0, len(instances)), PageInfo: info, Count: func() int { return count(state.Where(all, f.Matches)) }}
 	for _, i := range instances {
-		c.Edges = append(c.Edges, &muster.InstanceEdge{Cursor: edge(string(i.ID)), Node: i})
+		c.Edges = append(c.Edges, &model.InstanceEdge{Cursor: edge(string(i.ID)), Node: i})
 	}
 	return c, nil
 }
 
 // resolve replaces the node id of a filter by the node's uid.
-func resolve(v View, f *muster.InstanceFilter) (*muster.InstanceFilter, error) {
+func resolve(v View, f *model.InstanceFilter) (*model.InstanceFilter, error) {
 	if f == nil || f.NodeID == nil {
 		return f, nil
 	}
@@ -67,14 +67,14 @@ func resolve(v View, f *muster.InstanceFilter) (*muster.InstanceFilter, error) {
 // LaunchInstance creates an instance and places it on a node. If no node fits and Queue is set, the instance waits for
 // one. It returns after the commit; the node provisions the instance afterwards. A repeated requestId returns the
 // instance that it created, in its present state.
-func (r *Registry) LaunchInstance(ctx context.Context, in muster.LaunchInstanceInput) (*muster.Instance, int64, error) {
+func (r *Registry) LaunchInstance(ctx context.Context, in model.LaunchInstanceInput) (*model.Instance, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
-	request := r.newOnce(muster.PrincipalOf(ctx), in.RequestID, in)
-	var out *muster.Instance
+	request := r.newOnce(model.PrincipalOf(ctx), in.RequestID, in)
+	var out *model.Instance
 	if in.Queue && in.NodeID == nil && !state.ScopeOf(ctx).All() {
-		return nil, 0, muster.InvalidField("nodeId",
+		return nil, 0, model.InvalidField("nodeId",
 			"a key that is limited to some nodes cannot queue an instance for any node; specify a node, or omit queue")
 	}
 	if earlier, err := request.earlier(r.View()); earlier == "" && err == nil {
@@ -89,8 +89,8 @@ func (r *Registry) LaunchInstance(ctx context.Context, in muster.LaunchInstanceI
 			return err
 		}
 		if earlier != "" {
-			if out = v.Instance(muster.InstanceID(earlier)); out == nil {
-				return muster.Errorf(muster.NotFound,
+			if out = v.Instance(model.InstanceID(earlier)); out == nil {
+				return model.Errorf(model.NotFound,
 					"the instance %s that this requestId launched was terminated a while ago: use a new requestId",
 					earlier)
 			}
@@ -99,7 +99,7 @@ func (r *Registry) LaunchInstance(ctx context.Context, in muster.LaunchInstanceI
 		if out, err = r.launch(v, &in, nil); err != nil {
 			return err
 		}
-		if out.Status == muster.Pending {
+		if out.Status == model.Pending {
 			w.Instance(out, out.StatusReason)
 		} else {
 			w.Assign(out, "launched")
@@ -114,12 +114,12 @@ func (r *Registry) LaunchInstance(ctx context.Context, in muster.LaunchInstanceI
 }
 
 // launch returns a new instance, placed or waiting. service is the service to deploy into it, or nil.
-func (r *Registry) launch(v View, in *muster.LaunchInstanceInput, service *muster.Service) (*muster.Instance, error) {
+func (r *Registry) launch(v View, in *model.LaunchInstanceInput, service *model.Service) (*model.Instance, error) {
 	i := r.newInstance(v, in)
 	if in.NodeID != nil {
 		n := v.LiveNode(*in.NodeID)
 		if n == nil {
-			return nil, &muster.Error{Code: muster.NotFound, Field: "nodeId", Message: noNode(*in.NodeID).Message}
+			return nil, &model.Error{Code: model.NotFound, Field: "nodeId", Message: noNode(*in.NodeID).Message}
 		}
 		i.PinnedNode = n.UID
 	}
@@ -133,29 +133,29 @@ func (r *Registry) launch(v View, in *muster.LaunchInstanceInput, service *muste
 	case !in.Queue || verdict.Never:
 		return nil, noCapacity(i, verdict)
 	}
-	if n := count(v.InstancesIn(muster.Pending)); n >= r.opts.MaxPending {
-		return nil, &muster.Error{
-			Code: muster.Limit, Message: fmt.Sprintf("%d instances already wait for a node: add nodes, or terminate some of these instances", n),
+	if n := count(v.InstancesIn(model.Pending)); n >= r.opts.MaxPending {
+		return nil, &model.Error{
+			Code: model.Limit, Message: fmt.Sprintf("%d instances already wait for a node: add nodes, or terminate some of these instances", n),
 			Details: map[string]any{"limit": "max-pending"},
 		}
 	}
-	i.Status, i.StatusReason = muster.Pending, "no node fits yet"
+	i.Status, i.StatusReason = model.Pending, "no node fits yet"
 	return i, nil
 }
 
-func (r *Registry) newInstance(v View, in *muster.LaunchInstanceInput) *muster.Instance {
+func (r *Registry) newInstance(v View, in *model.LaunchInstanceInput) *model.Instance {
 	size := in.Size()
 	now := state.Stamp(r.opts.Now())
-	i := &muster.Instance{
-		ID: muster.InstanceIDOf(v.Meta().Sequences[muster.InstanceSequence] + 1), Name: in.Name,
+	i := &model.Instance{
+		ID: model.InstanceIDOf(v.Meta().Sequences[model.InstanceSequence] + 1), Name: in.Name,
 		Type: size.Type, CPULimit: size.CPULimit, MemLimitMB: size.MemLimitMB, BaseImage: in.Image,
-		Command: slices.Clone(in.Command), EnvNames: muster.EnvNamesOf(in.Env), Env: orEmpty(in.Env),
+		Command: slices.Clone(in.Command), EnvNames: model.EnvNamesOf(in.Env), Env: orEmpty(in.Env),
 		Labels: orEmpty(in.Labels), NodeSelector: orEmpty(in.NodeSelector),
-		Volumes: append([]muster.VolumeMount{}, in.Volumes...), DiskLimitMB: in.DiskLimitMB,
-		Desired: muster.WantRunning, CreatedAt: now,
+		Volumes: append([]model.VolumeMount{}, in.Volumes...), DiskLimitMB: in.DiskLimitMB,
+		Desired: model.WantRunning, CreatedAt: now,
 	}
 	i.Entrypoint = slices.Clone(in.Entrypoint)
-	if added, _ := muster.ParseCapabilities("capabilities", in.Capabilities); added != 0 { // validated
+	if added, _ := model.ParseCapabilities("capabilities", in.Capabilities); added != 0 { // validated
 		i.AddedCapabilities = added.Names()
 	}
 	if i.Name == "" {
@@ -176,12 +176,12 @@ func (r *Registry) newInstance(v View, in *muster.LaunchInstanceInput) *muster.I
 
 // StartInstance starts an instance that was stopped or has failed, on its node and with a new generation. It changes
 // nothing if the instance runs.
-func (r *Registry) StartInstance(ctx context.Context, id muster.InstanceID) (*muster.Instance, int64, error) {
-	return r.changeInstance(ctx, id, func(v View, w *Writes, i *muster.Instance) (*muster.Instance, error) {
+func (r *Registry) StartInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
 		switch i.Status {
-		case muster.Running, muster.Provisioning, muster.Pending:
+		case model.Running, model.Provisioning, model.Pending:
 			return i, nil
-		case muster.Stopped, muster.Failed:
+		case model.Stopped, model.Failed:
 			return r.begin(v, w, i, "a start was requested")
 		}
 		return nil, refused(i, "started")
@@ -189,10 +189,10 @@ func (r *Registry) StartInstance(ctx context.Context, id muster.InstanceID) (*mu
 }
 
 // RestartInstance stops an instance and starts it with a new generation.
-func (r *Registry) RestartInstance(ctx context.Context, id muster.InstanceID) (*muster.Instance, int64, error) {
-	return r.changeInstance(ctx, id, func(v View, w *Writes, i *muster.Instance) (*muster.Instance, error) {
+func (r *Registry) RestartInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
 		switch i.Status {
-		case muster.Running, muster.Provisioning, muster.Stopped, muster.Failed:
+		case model.Running, model.Provisioning, model.Stopped, model.Failed:
 			return r.begin(v, w, i, "a restart was requested")
 		}
 		return nil, refused(i, "restarted")
@@ -201,13 +201,13 @@ func (r *Registry) RestartInstance(ctx context.Context, id muster.InstanceID) (*
 
 // begin starts a new generation of an instance on its node. NO_CAPACITY: the instance had released its capacity, and it
 // no longer fits.
-func (r *Registry) begin(v View, w *Writes, i *muster.Instance, reason string) (*muster.Instance, error) {
+func (r *Registry) begin(v View, w *Writes, i *model.Instance, reason string) (*model.Instance, error) {
 	if i.NodeUID == "" {
-		return nil, muster.Errorf(muster.Conflict,
+		return nil, model.Errorf(model.Conflict,
 			"instance %s was never placed on a node: terminate it and launch a new one", i.ID)
 	}
-	if i.StatusReason == muster.LeaseExpired && i.Lease == 0 { // it was adopted after a restore
-		return nil, muster.Errorf(muster.Conflict,
+	if i.StatusReason == model.LeaseExpired && i.Lease == 0 { // it was adopted after a restore
+		return nil, model.Errorf(model.Conflict,
 			"instance %s was a replica of an exclusive app, which replaces it: terminate it", i.ID)
 	}
 	next := i.Clone()
@@ -224,7 +224,7 @@ func (r *Registry) begin(v View, w *Writes, i *muster.Instance, reason string) (
 	next.DrainUntil = r.drainInstance(v, i)
 	next.Generation++
 	next.Machine = machine(v, next)
-	next.Status, next.StatusReason, next.Desired, next.Reserved = muster.Provisioning, "", muster.WantRunning, true
+	next.Status, next.StatusReason, next.Desired, next.Reserved = model.Provisioning, "", model.WantRunning, true
 	next.PID, next.ExitCode, next.StartedAt, next.EndedAt, next.Output = nil, nil, nil, nil, ""
 	w.Assign(next, r.draining(reason, next.DrainUntil))
 	return next, nil
@@ -232,12 +232,12 @@ func (r *Registry) begin(v View, w *Writes, i *muster.Instance, reason string) (
 
 // StopInstance stops an instance, which keeps its id and its disk. If it has ended already, only its desired state
 // changes.
-func (r *Registry) StopInstance(ctx context.Context, id muster.InstanceID) (*muster.Instance, int64, error) {
-	return r.changeInstance(ctx, id, func(v View, w *Writes, i *muster.Instance) (*muster.Instance, error) {
+func (r *Registry) StopInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
 		switch i.Status {
-		case muster.Running, muster.Provisioning:
-		case muster.Stopping, muster.Stopped, muster.Failed:
-			if i.Desired == muster.WantStopped {
+		case model.Running, model.Provisioning:
+		case model.Stopping, model.Stopped, model.Failed:
+			if i.Desired == model.WantStopped {
 				return i, nil
 			}
 		default:
@@ -248,12 +248,12 @@ func (r *Registry) StopInstance(ctx context.Context, id muster.InstanceID) (*mus
 }
 
 // stop orders a node to stop an instance after its services have drained.
-func (r *Registry) stop(v View, w *Writes, i *muster.Instance, reason string) *muster.Instance {
+func (r *Registry) stop(v View, w *Writes, i *model.Instance, reason string) *model.Instance {
 	next := i.Clone()
-	next.Desired, next.DrainUntil = muster.WantStopped, r.drainInstance(v, i)
+	next.Desired, next.DrainUntil = model.WantStopped, r.drainInstance(v, i)
 	reason = r.draining(reason, next.DrainUntil)
-	if i.Status == muster.Running || i.Status == muster.Provisioning {
-		next.Status, next.StatusReason = muster.Stopping, reason
+	if i.Status == model.Running || i.Status == model.Provisioning {
+		next.Status, next.StatusReason = model.Stopping, reason
 	}
 	w.Assign(next, reason)
 	return next
@@ -261,19 +261,19 @@ func (r *Registry) stop(v View, w *Writes, i *muster.Instance, reason string) *m
 
 // TerminateInstance deletes an instance and its disk. The instance is TERMINATING until its node confirms that nothing
 // of it is left.
-func (r *Registry) TerminateInstance(ctx context.Context, id muster.InstanceID) (*muster.Instance, int64, error) {
-	return r.changeInstance(ctx, id, func(v View, w *Writes, i *muster.Instance) (*muster.Instance, error) {
+func (r *Registry) TerminateInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
 		return r.terminate(v, w, i, "termination was requested"), nil
 	})
 }
 
 // terminate deletes an instance, unless its termination has begun.
-func (r *Registry) terminate(v View, w *Writes, i *muster.Instance, reason string) *muster.Instance {
-	if i.Status == muster.Terminating || i.Status == muster.Terminated {
+func (r *Registry) terminate(v View, w *Writes, i *model.Instance, reason string) *model.Instance {
+	if i.Status == model.Terminating || i.Status == model.Terminated {
 		return i
 	}
 	next := i.Clone()
-	next.Desired = muster.WantTerminated
+	next.Desired = model.WantTerminated
 	n := v.NodeByUID(i.NodeUID)
 	if n == nil || !n.Live() {
 		r.terminated(next, reason)
@@ -281,7 +281,7 @@ func (r *Registry) terminate(v View, w *Writes, i *muster.Instance, reason strin
 		return next
 	}
 	next.DrainUntil = r.drainInstance(v, i)
-	next.Status, next.StatusReason = muster.Terminating, r.draining(reason, next.DrainUntil)
+	next.Status, next.StatusReason = model.Terminating, r.draining(reason, next.DrainUntil)
 	w.Assign(next, next.StatusReason)
 	return next
 }
@@ -289,19 +289,19 @@ func (r *Registry) terminate(v View, w *Writes, i *muster.Instance, reason strin
 // AdoptInstance takes an UNKNOWN instance and its services under management. It is then treated like an instance that
 // was launched here, and keeps running or stays stopped as it was found. For a managed instance, it adopts the UNKNOWN
 // services in it.
-func (r *Registry) AdoptInstance(ctx context.Context, id muster.InstanceID) (*muster.Instance, int64, error) {
-	return r.changeInstance(ctx, id, func(v View, w *Writes, i *muster.Instance) (*muster.Instance, error) {
-		if i.Status != muster.Unknown {
+func (r *Registry) AdoptInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
+		if i.Status != model.Unknown {
 			if some, err := r.adoptServices(v, w, i); some || err != nil {
 				return i, err
 			}
-			return nil, muster.Errorf(muster.Conflict,
+			return nil, model.Errorf(model.Conflict,
 				"instance %s is %s: only UNKNOWN instances can be adopted", i.ID, i.Status)
 		}
 		next := i.Clone()
-		next.Status, next.StatusReason, next.Desired = muster.Running, "adopted", muster.WantRunning
+		next.Status, next.StatusReason, next.Desired = model.Running, "adopted", model.WantRunning
 		if !i.Reserved {
-			next.Status, next.Desired = muster.Stopped, muster.WantStopped
+			next.Status, next.Desired = model.Stopped, model.WantStopped
 		}
 		w.Assign(next, "adopted")
 		_, err := r.adoptServices(v, w, next)
@@ -310,11 +310,11 @@ func (r *Registry) AdoptInstance(ctx context.Context, id muster.InstanceID) (*mu
 }
 
 // changeInstance runs a mutation of one instance in the caller's scope.
-func (r *Registry) changeInstance(ctx context.Context, id muster.InstanceID, change func(View, *Writes, *muster.Instance) (*muster.Instance, error)) (*muster.Instance, int64, error) {
-	if err := muster.CheckID("id", string(id)); err != nil {
+func (r *Registry) changeInstance(ctx context.Context, id model.InstanceID, change func(View, *Writes, *model.Instance) (*model.Instance, error)) (*model.Instance, int64, error) {
+	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	var out *muster.Instance
+	var out *model.Instance
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
 		id, err := instanceID(v, id)
@@ -334,15 +334,15 @@ func (r *Registry) changeInstance(ctx context.Context, id muster.InstanceID, cha
 	return out, revision, nil
 }
 
-func refused(i *muster.Instance, verb string) *muster.Error {
-	if i.Status == muster.Unknown {
-		return muster.Errorf(muster.Conflict,
+func refused(i *model.Instance, verb string) *model.Error {
+	if i.Status == model.Unknown {
+		return model.Errorf(model.Conflict,
 			"instance %s is UNKNOWN and cannot be %s: run muster instance adopt %s first", i.ID, verb, i.ID)
 	}
-	return muster.Errorf(muster.Conflict,
+	return model.Errorf(model.Conflict,
 		"instance %s is %s and cannot be %s: wait until its status changes, or terminate it", i.ID, i.Status, verb)
 }
 
-func noInstance(id muster.InstanceID) *muster.Error {
-	return muster.Errorf(muster.NotFound, "there is no instance %q: see the list of instances", id)
+func noInstance(id model.InstanceID) *model.Error {
+	return model.Errorf(model.NotFound, "there is no instance %q: see the list of instances", id)
 }

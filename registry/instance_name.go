@@ -3,12 +3,12 @@ package registry
 import (
 	"cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // reportedName returns the name of an instance that was found on a node: its name at launch, or the name of its machine
 // when the agent does not know it. A former id is not used, because it may belong to another instance now.
-func reportedName(m *muster.InstanceReportInput) string {
+func reportedName(m *model.InstanceReportInput) string {
 	if m.Name == string(m.ID) {
 		return m.Machine
 	}
@@ -17,7 +17,7 @@ func reportedName(m *muster.InstanceReportInput) string {
 
 // renamed returns an instance with the name that its agent reports, if it was found before its agent was upgraded to a
 // version that reports names.
-func renamed(w *Writes, i *muster.Instance, m *muster.InstanceReportInput) *muster.Instance {
+func renamed(w *Writes, i *model.Instance, m *model.InstanceReportInput) *model.Instance {
 	name := reportedName(m)
 	if i.Name != i.Machine || m.Machine != i.Machine || name == i.Name {
 		return i

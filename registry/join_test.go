@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/registry/store"
@@ -41,7 +41,7 @@ func newMachine(t *testing.T) machine {
 }
 
 // token makes a join token and returns its text.
-func (w *world) token(t *testing.T, in muster.CreateJoinTokenInput) (*muster.JoinToken, string) {
+func (w *world) token(t *testing.T, in model.CreateJoinTokenInput) (*model.JoinToken, string) {
 	t.Helper()
 	token, text, _, err := w.CreateJoinToken(ctx, in)
 	if err != nil {
@@ -51,16 +51,16 @@ func (w *world) token(t *testing.T, in muster.CreateJoinTokenInput) (*muster.Joi
 }
 
 // joins has a machine join by a token's text.
-func (w *world) joins(text string, m machine, id muster.NodeID) (*muster.Joined, error) {
+func (w *world) joins(text string, m machine, id model.NodeID) (*model.Joined, error) {
 	p, err := w.Authenticate(text, "192.0.2.9")
 	if err != nil {
 		return nil, err
 	}
-	return w.JoinNode(muster.WithPrincipal(context.Background(), p), muster.JoinNodeInput{NodeID: id, CSR: m.csr})
+	return w.JoinNode(model.WithPrincipal(context.Background(), p), model.JoinNodeInput{NodeID: id, CSR: m.csr})
 }
 
 // joined is joins for a machine that has to get in.
-func (w *world) joined(t *testing.T, text string, m machine, id muster.NodeID) *muster.Joined {
+func (w *world) joined(t *testing.T, text string, m machine, id model.NodeID) *model.Joined {
 	t.Helper()
 	j, err := w.joins(text, m, id)
 	if err != nil {
@@ -70,7 +70,7 @@ func (w *world) joined(t *testing.T, text string, m machine, id muster.NodeID) *
 }
 
 // registers has a machine that joined register.
-func (w *world) registers(t *testing.T, j *muster.Joined, in muster.RegisterNodeInput) (*registry.Registered, error) {
+func (w *world) registers(t *testing.T, j *model.Joined, in model.RegisterNodeInput) (*registry.Registered, error) {
 	t.Helper()
 	return w.RegisterNode(w.holder(t, j.Key), in)
 }
@@ -78,7 +78,7 @@ func (w *world) registers(t *testing.T, j *muster.Joined, in muster.RegisterNode
 // certificates issues texts that name whom they are for.
 type certificates struct{ failing error }
 
-func (c *certificates) Issue(csr string, node muster.NodeUID) (string, string, error) {
+func (c *certificates) Issue(csr string, node model.NodeUID) (string, string, error) {
 	if c.failing != nil {
 		return "", "", c.failing
 	}
@@ -88,15 +88,15 @@ func (c *certificates) Issue(csr string, node muster.NodeUID) (string, string, e
 
 func (c *certificates) Pin() auth.Pin { return auth.Pin{1} }
 
-func (c *certificates) Authorities() []*muster.CertificateAuthority {
-	return []*muster.CertificateAuthority{{Pin: c.Pin().String(), Issues: true}}
+func (c *certificates) Authorities() []*model.CertificateAuthority {
+	return []*model.CertificateAuthority{{Pin: c.Pin().String(), Issues: true}}
 }
 
 func (c *certificates) Rotate(string) error { return c.failing }
 
 func TestJoin_GivesAUIDAKeyAndACertificate(t *testing.T) {
 	w := open(t, setup{certs: &certificates{}})
-	token, text := w.token(t, muster.CreateJoinTokenInput{Role: muster.ServiceRole, Labels: muster.Map{"zone": "a", "rack": "7"}})
+	token, text := w.token(t, model.CreateJoinTokenInput{Role: model.ServiceRole, Labels: model.Map{"zone": "a", "rack": "7"}})
 	if parsed, err := auth.ParseJoinToken(text); err != nil || parsed.Pin != (auth.Pin{1}) {
 		t.Errorf("the token pins %v, %v", parsed.Pin, err)
 	}
@@ -104,38 +104,38 @@ func TestJoin_GivesAUIDAKeyAndACertificate(t *testing.T) {
 	if j.Certificate != "certificate of "+string(j.NodeUID) || j.CA != "ca" || j.NodeUID == "" {
 		t.Errorf("joined: %+v", j)
 	}
-	p := muster.PrincipalOf(w.holder(t, j.Key))
-	if p.Role != muster.NodeAgent || p.NodeUID != j.NodeUID || fmt.Sprint(p.Scope.Nodes) != "[n1]" {
+	p := model.PrincipalOf(w.holder(t, j.Key))
+	if p.Role != model.NodeAgent || p.NodeUID != j.NodeUID || fmt.Sprint(p.Scope.Nodes) != "[n1]" {
 		t.Errorf("its key: %+v", p)
 	}
 	in := nodeInput("n1", 4, 4096)
-	in.Labels = muster.Map{"zone": "b", "disk": "ssd"}
+	in.Labels = model.Map{"zone": "b", "disk": "ssd"}
 	out, err := w.registers(t, j, in)
-	if err != nil || out.Node.UID != j.NodeUID || out.Node.Role != muster.ServiceRole {
+	if err != nil || out.Node.UID != j.NodeUID || out.Node.Role != model.ServiceRole {
 		t.Fatalf("%+v, %v", out, err)
 	}
-	if fmt.Sprint(out.Node.Labels) != fmt.Sprint(muster.Map{"zone": "a", "rack": "7", "disk": "ssd"}) {
+	if fmt.Sprint(out.Node.Labels) != fmt.Sprint(model.Map{"zone": "a", "rack": "7", "disk": "ssd"}) {
 		t.Errorf("labels: %v", out.Node.Labels)
 	}
 	used := w.View().Token(token.ID)
 	if used.Left() != 0 || used.Used[0].NodeID != "n1" || used.Used[0].Addr != "192.0.2.9" || used.Used[0].Key != p.Key {
 		t.Errorf("the token: %+v", used)
 	}
-	in.Incarnation, in.Role = 2, muster.Compute // a restart that says otherwise
-	if out, err := w.registers(t, j, in); err != nil || out.Node.Role != muster.ServiceRole || out.Node.Labels["zone"] != "a" {
+	in.Incarnation, in.Role = 2, model.Compute // a restart that says otherwise
+	if out, err := w.registers(t, j, in); err != nil || out.Node.Role != model.ServiceRole || out.Node.Labels["zone"] != "a" {
 		t.Errorf("registered again: %+v, %v", out, err)
 	}
 }
 
 func TestJoin_OnceAndByOneAtATime(t *testing.T) {
 	w := open(t, setup{})
-	_, text := w.token(t, muster.CreateJoinTokenInput{})
+	_, text := w.token(t, model.CreateJoinTokenInput{})
 	const machines = 8
-	won, errs := make([]*muster.Joined, machines), make([]error, machines)
+	won, errs := make([]*model.Joined, machines), make([]error, machines)
 	var wait sync.WaitGroup
 	for k := range machines {
 		m := newMachine(t)
-		wait.Go(func() { won[k], errs[k] = w.joins(text, m, muster.NodeID(fmt.Sprintf("n%d", k))) })
+		wait.Go(func() { won[k], errs[k] = w.joins(text, m, model.NodeID(fmt.Sprintf("n%d", k))) })
 	}
 	wait.Wait()
 	winners := 0
@@ -144,7 +144,7 @@ func TestJoin_OnceAndByOneAtATime(t *testing.T) {
 			winners++
 			continue
 		}
-		wantCode(t, err, muster.Forbidden)
+		wantCode(t, err, model.Forbidden)
 		if won[k] != nil || !strings.Contains(err.Error(), "has been used by n") || !strings.Contains(err.Error(), "muster token create") {
 			t.Errorf("loser %d: %v", k, err)
 		}
@@ -160,19 +160,19 @@ func TestJoin_OnceAndByOneAtATime(t *testing.T) {
 
 func TestJoin_TheSameMachineAgain(t *testing.T) {
 	w := open(t, setup{})
-	token, text := w.token(t, muster.CreateJoinTokenInput{Uses: new(2)})
+	token, text := w.token(t, model.CreateJoinTokenInput{Uses: new(2)})
 	m := newMachine(t)
 	first := w.joined(t, text, m, "n1")
 	again := w.joined(t, text, m, "n1") // the answer got lost
 	if again.NodeUID != first.NodeUID || again.Key == first.Key {
 		t.Errorf("uid %s and then %s", first.NodeUID, again.NodeUID)
 	}
-	wantCode(t, opens(w, first.Key), muster.Unauthenticated)
+	wantCode(t, opens(w, first.Key), model.Unauthenticated)
 	if used := w.View().Token(token.ID); used.Left() != 1 {
 		t.Errorf("it has used the token %d times", len(used.Used))
 	}
 	_, err := w.joins(text, m, "n2") // by another name
-	wantCode(t, err, muster.Conflict)
+	wantCode(t, err, model.Conflict)
 	if !strings.Contains(err.Error(), "--id n1") || !strings.Contains(err.Error(), "muster node forget n1") {
 		t.Error(err)
 	}
@@ -185,7 +185,7 @@ func TestJoin_TheSameMachineAgain(t *testing.T) {
 		t.Errorf("uid %s", last.NodeUID)
 	}
 	_, err = w.joins(text, newMachine(t), "n3")
-	wantCode(t, err, muster.Forbidden)
+	wantCode(t, err, model.Forbidden)
 }
 
 func TestJoin_AnswerLostWithTheCommitOrTheCertificate(t *testing.T) {
@@ -198,7 +198,7 @@ func TestJoin_AnswerLostWithTheCommitOrTheCertificate(t *testing.T) {
 		}
 		return nil
 	}})
-	_, text := w.token(t, muster.CreateJoinTokenInput{})
+	_, text := w.token(t, model.CreateJoinTokenInput{})
 	m := newMachine(t)
 	for _, at := range []store.Point{store.BeforeCommit, store.DuringCommit} {
 		point = at
@@ -217,13 +217,13 @@ func TestJoin_AnswerLostWithTheCommitOrTheCertificate(t *testing.T) {
 		t.Error(err)
 	}
 	_, err := w.joins(text, newMachine(t), "n2")
-	wantCode(t, err, muster.Forbidden)
+	wantCode(t, err, model.Forbidden)
 }
 
 func TestJoin_TokensThatEnded(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
-		_, short := w.token(t, muster.CreateJoinTokenInput{TTL: new(time.Minute)})
-		revoked, text := w.token(t, muster.CreateJoinTokenInput{})
+		_, short := w.token(t, model.CreateJoinTokenInput{TTL: new(time.Minute)})
+		revoked, text := w.token(t, model.CreateJoinTokenInput{})
 		waiting, err := w.Authenticate(short, "") // and keeps the connection open
 		if err != nil || !w.Admitted(waiting) {
 			t.Fatal(err)
@@ -232,26 +232,26 @@ func TestJoin_TokensThatEnded(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = w.joins(text, newMachine(t), "n1")
-		wantCode(t, err, muster.Unauthenticated)
+		wantCode(t, err, model.Unauthenticated)
 		_, _, err = w.RevokeJoinToken(ctx, revoked.ID)
-		wantCode(t, err, muster.NotFound)
+		wantCode(t, err, model.NotFound)
 		time.Sleep(time.Minute)
 		_, err = w.joins(short, newMachine(t), "n1")
-		wantCode(t, err, muster.Unauthenticated)
+		wantCode(t, err, model.Unauthenticated)
 		if !strings.Contains(err.Error(), "expired at") {
 			t.Error(err)
 		}
 		if w.Admitted(waiting) || !waiting.Expires.Equal(time.Now()) {
 			t.Errorf("who presented it before is in until %v", waiting.Expires)
 		}
-		_, err = w.JoinNode(muster.WithPrincipal(ctx, waiting), muster.JoinNodeInput{NodeID: "n1", CSR: newMachine(t).csr})
-		wantCode(t, err, muster.Unauthenticated)
+		_, err = w.JoinNode(model.WithPrincipal(ctx, waiting), model.JoinNodeInput{NodeID: "n1", CSR: newMachine(t).csr})
+		wantCode(t, err, model.Unauthenticated)
 	})
 }
 
 func TestJoin_RefusesInputs(t *testing.T) {
 	w := open(t, setup{})
-	token, text := w.token(t, muster.CreateJoinTokenInput{})
+	token, text := w.token(t, model.CreateJoinTokenInput{})
 	rsaKey, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)
@@ -270,21 +270,21 @@ func TestJoin_RefusesInputs(t *testing.T) {
 		"a key that is no P-256":      {"n1", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der})), "csr"},
 		"a request that was tampered": {"n1", tampered(t, fine), "csr"},
 	} {
-		_, err := w.joins(text, machine{csr: c.csr}, muster.NodeID(c.id))
-		if e, ok := errors.AsType[*muster.Error](err); !ok || e.Code != muster.Invalid || e.Field != c.field {
+		_, err := w.joins(text, machine{csr: c.csr}, model.NodeID(c.id))
+		if e, ok := errors.AsType[*model.Error](err); !ok || e.Code != model.Invalid || e.Field != c.field {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	for name, in := range map[string]muster.CreateJoinTokenInput{
+	for name, in := range map[string]model.CreateJoinTokenInput{
 		"no time":      {TTL: new(time.Duration)},
 		"a year":       {TTL: new(365 * 24 * time.Hour)},
 		"no use":       {Uses: new(0)},
-		"endless uses": {Uses: new(muster.MaxTokenUses + 1)},
+		"endless uses": {Uses: new(model.MaxTokenUses + 1)},
 		"a role":       {Role: "KING"},
-		"a label":      {Labels: muster.Map{"": "a"}},
+		"a label":      {Labels: model.Map{"": "a"}},
 	} {
 		_, _, _, err := w.CreateJoinToken(ctx, in)
-		if muster.CodeOf(err) != muster.Invalid {
+		if model.CodeOf(err) != model.Invalid {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -317,24 +317,24 @@ func TestJoin_NamesThatAreTaken(t *testing.T) {
 			}
 		}, []string{"127.0.0.1", "muster node forget n1"}},
 		"by a machine that joined and has not registered yet": {func(t *testing.T, w *world) {
-			_, text := w.token(t, muster.CreateJoinTokenInput{})
+			_, text := w.token(t, model.CreateJoinTokenInput{})
 			w.joined(t, text, newMachine(t), "n1")
 		}, []string{"joined at", "muster node forget n1", "--id"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := open(t, setup{})
 			c.prepare(t, w)
-			_, text := w.token(t, muster.CreateJoinTokenInput{Uses: new(2)})
+			_, text := w.token(t, model.CreateJoinTokenInput{Uses: new(2)})
 			m := newMachine(t)
 			_, err := w.joins(text, m, "n1")
-			wantCode(t, err, muster.AlreadyExists)
+			wantCode(t, err, model.AlreadyExists)
 			for _, part := range c.says {
 				if !strings.Contains(err.Error(), part) {
 					t.Errorf("%v; want %q in it", err, part)
 				}
 			}
 			w.joined(t, text, newMachine(t), "n2") // no use was spent
-			if _, _, err := w.RemoveNode(ctx, "n1"); err != nil && muster.CodeOf(err) != muster.NotFound {
+			if _, _, err := w.RemoveNode(ctx, "n1"); err != nil && model.CodeOf(err) != model.NotFound {
 				t.Fatal(err)
 			}
 			if _, _, err := w.ForgetNode(ctx, "n1"); err != nil {
@@ -350,44 +350,44 @@ func TestJoin_NamesThatAreTaken(t *testing.T) {
 
 func TestForget_ClearsEveryTrace(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
-		_, text := w.token(t, muster.CreateJoinTokenInput{Uses: new(2)})
+		_, text := w.token(t, model.CreateJoinTokenInput{Uses: new(2)})
 		old := w.joined(t, text, newMachine(t), "n1")
 		in := nodeInput("n1", 4, 4096)
 		in.Volumes = []string{"data"}
 		if _, err := w.registers(t, old, in); err != nil {
 			t.Fatal(err)
 		}
-		i := w.launch(t, launch(muster.Nano))
+		i := w.launch(t, launch(model.Nano))
 		_, _, err := w.ForgetNode(ctx, "n1")
-		wantCode(t, err, muster.Conflict) // it beats
+		wantCode(t, err, model.Conflict) // it beats
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
 		if w.Node("n1") != nil {
 			t.Fatal("it is not pruned")
 		}
 		_, err = w.joins(text, newMachine(t), "n1")
-		wantCode(t, err, muster.AlreadyExists) // the pruned one could come back
-		wantStatus(t, w, i.ID, muster.Lost)
+		wantCode(t, err, model.AlreadyExists) // the pruned one could come back
+		wantStatus(t, w, i.ID, model.Lost)
 		if _, _, err := w.ForgetNode(ctx, "n1"); err != nil {
 			t.Fatal(err)
 		}
-		wantStatus(t, w, i.ID, muster.Terminated)
+		wantStatus(t, w, i.ID, model.Terminated)
 		err = opens(w, old.Key)
-		wantCode(t, err, muster.Unauthenticated)
+		wantCode(t, err, model.Unauthenticated)
 		if !strings.Contains(err.Error(), "(node n1) was revoked: to join this machine again, run muster token create ") {
 			t.Errorf("who has the node's old key is told: %v", err)
 		}
-		if c, err := w.Seen(ctx).Volumes(nil, muster.PageInput{}); err != nil || c.TotalCount() != 0 {
+		if c, err := w.Seen(ctx).Volumes(nil, model.PageInput{}); err != nil || c.TotalCount() != 0 {
 			t.Errorf("%d volumes are left, %v", c.TotalCount(), err)
 		}
 		_, _, err = w.ForgetNode(ctx, "n1")
-		wantCode(t, err, muster.NotFound)
+		wantCode(t, err, model.NotFound)
 		fresh := w.joined(t, text, newMachine(t), "n1")
 		if _, err := w.registers(t, fresh, nodeInput("n1", 4, 4096)); err != nil || fresh.NodeUID == old.NodeUID {
 			t.Errorf("uid %s, %v", fresh.NodeUID, err)
 		}
-		volume := launch(muster.Nano)
-		volume.Volumes = []muster.VolumeMount{{Name: "data", Path: "/data"}}
+		volume := launch(model.Nano)
+		volume.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
 		if _, _, err := w.LaunchInstance(ctx, volume); err != nil {
 			t.Errorf("the forgotten node's volume is in the way: %v", err)
 		}
@@ -398,18 +398,18 @@ func TestForget_ClearsEveryTrace(t *testing.T) {
 func TestForget_ASilentNodeWithInstances(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 4, 4096)
-		running, provisioning := w.launch(t, launch(muster.Nano)), w.launch(t, launch(muster.Nano))
-		w.report(t, n, 1, map[muster.InstanceID]muster.InstanceStatus{running.ID: muster.Running})
+		running, provisioning := w.launch(t, launch(model.Nano)), w.launch(t, launch(model.Nano))
+		w.report(t, n, 1, map[model.InstanceID]model.InstanceStatus{running.ID: model.Running})
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if s := w.Node("n1").Status; s != muster.Unhealthy {
+		if s := w.Node("n1").Status; s != model.Unhealthy {
 			t.Fatal("it is", s)
 		}
 		if _, _, err := w.ForgetNode(ctx, "n1"); err != nil {
 			t.Fatal(err)
 		}
-		wantStatus(t, w, running.ID, muster.Terminated)
-		wantStatus(t, w, provisioning.ID, muster.Terminated)
+		wantStatus(t, w, running.ID, model.Terminated)
+		wantStatus(t, w, provisioning.ID, model.Terminated)
 	})
 }
 
@@ -419,7 +419,7 @@ func TestForget_AlsoANodeThatWasBuried(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, setup{dir: dir, opts: registry.Options{Tombstone: time.Hour}})
-		_, text := w.token(t, muster.CreateJoinTokenInput{Uses: new(2), TTL: new(24 * time.Hour)})
+		_, text := w.token(t, model.CreateJoinTokenInput{Uses: new(2), TTL: new(24 * time.Hour)})
 		old := w.joined(t, text, newMachine(t), "n1")
 		if _, err := w.registers(t, old, nodeInput("n1", 4, 4096)); err != nil {
 			t.Fatal(err)
@@ -430,11 +430,11 @@ func TestForget_AlsoANodeThatWasBuried(t *testing.T) {
 			t.Fatal("it is not buried")
 		}
 		_, err := w.joins(text, newMachine(t), "n1")
-		wantCode(t, err, muster.AlreadyExists)
+		wantCode(t, err, model.AlreadyExists)
 		if n, _, err := w.ForgetNode(ctx, "n1"); err != nil || n != nil {
 			t.Fatal(n, err)
 		}
-		wantCode(t, opens(w, old.Key), muster.Unauthenticated)
+		wantCode(t, opens(w, old.Key), model.Unauthenticated)
 		w.joined(t, text, newMachine(t), "n1")
 		w.stop()
 	})
@@ -442,7 +442,7 @@ func TestForget_AlsoANodeThatWasBuried(t *testing.T) {
 
 func TestRenewCertificate(t *testing.T) {
 	w := open(t, setup{certs: &certificates{}})
-	_, text := w.token(t, muster.CreateJoinTokenInput{})
+	_, text := w.token(t, model.CreateJoinTokenInput{})
 	j := w.joined(t, text, newMachine(t), "n1")
 	holder := w.holder(t, j.Key)
 	csr := newMachine(t).csr
@@ -450,11 +450,11 @@ func TestRenewCertificate(t *testing.T) {
 		t.Errorf("%+v, %v", c, err)
 	}
 	_, err := w.RenewCertificate(holder, "hello")
-	wantCode(t, err, muster.Invalid)
-	_, err = w.RenewCertificate(holder, strings.Repeat("a", muster.MaxCSRBytes+1))
-	wantCode(t, err, muster.Invalid)
+	wantCode(t, err, model.Invalid)
+	_, err = w.RenewCertificate(holder, strings.Repeat("a", model.MaxCSRBytes+1))
+	wantCode(t, err, model.Invalid)
 	_, err = w.RenewCertificate(ctx, csr) // an ADMIN is no node
-	wantCode(t, err, muster.Forbidden)
+	wantCode(t, err, model.Forbidden)
 	if _, err := w.registers(t, j, nodeInput("n1", 4, 4096)); err != nil {
 		t.Fatal(err)
 	}
@@ -462,10 +462,10 @@ func TestRenewCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = w.RenewCertificate(holder, csr)
-	wantCode(t, err, muster.Forbidden)
+	wantCode(t, err, model.Forbidden)
 
 	plain := open(t, setup{})
-	_, text = plain.token(t, muster.CreateJoinTokenInput{})
+	_, text = plain.token(t, model.CreateJoinTokenInput{})
 	_, err = plain.RenewCertificate(plain.holder(t, plain.joined(t, text, newMachine(t), "n1").Key), csr)
-	wantCode(t, err, muster.Conflict)
+	wantCode(t, err, model.Conflict)
 }

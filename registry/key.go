@@ -4,14 +4,14 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // AccessKeys returns a page of the keys in order of their number.
-func (r *Registry) AccessKeys(page muster.PageInput) (*muster.AccessKeyConnection, error) {
+func (r *Registry) AccessKeys(page model.PageInput) (*model.AccessKeyConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -21,25 +21,25 @@ func (r *Registry) AccessKeys(page muster.PageInput) (*muster.AccessKeyConnectio
 		return nil, err
 	}
 	v := r.View()
-	keys, info := take(state.Where(v.KeysFrom(muster.KeyID(after)), func(k *muster.AccessKey) bool { return string(k.ID) != after }), limit, after,
-		func(k *muster.AccessKey) string { return string(k.ID) })
-	c := &muster.AccessKeyConnection{Edges: make([]*muster.AccessKeyEdge, 0, len(keys)), PageInfo: info, Count: func() int { return count(v.Keys()) }}
+	keys, info := take(state.Where(v.KeysFrom(model.KeyID(after)), func(k *model.AccessKey) bool { return string(k.ID) != after }), limit, after,
+		func(k *model.AccessKey) string { return string(k.ID) })
+	c := &model.AccessKeyConnection{Edges: make([]*model.AccessKeyEdge, 0, len(keys)), PageInfo: info, Count: func() int { return count(v.Keys()) }}
 	for _, k := range keys {
-		c.Edges = append(c.Edges, &muster.AccessKeyEdge{Cursor: edge(string(k.ID)), Node: k})
+		c.Edges = append(c.Edges, &model.AccessKeyEdge{Cursor: edge(string(k.ID)), Node: k})
 	}
 	return c, nil
 }
 
 // KeyStatus returns whether a key is active, revoked or expired now.
-func (r *Registry) KeyStatus(k *muster.AccessKey) muster.KeyStatus { return k.StatusAt(r.opts.Now()) }
+func (r *Registry) KeyStatus(k *model.AccessKey) model.KeyStatus { return k.StatusAt(r.opts.Now()) }
 
 // CreateAccessKey creates a key and returns it with its text, which is not stored and cannot be read again. A repeated
 // requestId returns the same key without its text.
-func (r *Registry) CreateAccessKey(ctx context.Context, in muster.CreateAccessKeyInput) (k *muster.AccessKey, text string, revision int64, err error) {
+func (r *Registry) CreateAccessKey(ctx context.Context, in model.CreateAccessKeyInput) (k *model.AccessKey, text string, revision int64, err error) {
 	if err := in.Validate(r.opts.Now()); err != nil {
 		return nil, "", 0, err
 	}
-	p := muster.PrincipalOf(ctx)
+	p := model.PrincipalOf(ctx)
 	request := r.newOnce(p, in.RequestID, in)
 	secret := auth.NewSecret()
 	made := false
@@ -49,8 +49,8 @@ func (r *Registry) CreateAccessKey(ctx context.Context, in muster.CreateAccessKe
 			return err
 		}
 		if made = earlier == ""; !made {
-			if k = v.Key(muster.KeyID(earlier)); k == nil {
-				return muster.Errorf(muster.NotFound,
+			if k = v.Key(model.KeyID(earlier)); k == nil {
+				return model.Errorf(model.NotFound,
 					"the key %s that this requestId created was deleted: use a new requestId", earlier)
 			}
 			return nil
@@ -75,26 +75,26 @@ func (r *Registry) CreateAccessKey(ctx context.Context, in muster.CreateAccessKe
 	return k, text, revision, nil
 }
 
-func (r *Registry) newKey(v View, by muster.Principal, name string, role muster.Role, secret auth.Secret) *muster.AccessKey {
-	return &muster.AccessKey{
-		ID: muster.KeyIDOf(v.Meta().Sequences[muster.KeySequence] + 1), Name: name, Role: role,
+func (r *Registry) newKey(v View, by model.Principal, name string, role model.Role, secret auth.Secret) *model.AccessKey {
+	return &model.AccessKey{
+		ID: model.KeyIDOf(v.Meta().Sequences[model.KeySequence] + 1), Name: name, Role: role,
 		Hash: auth.Hash(secret), Secret: 1, CreatedAt: state.Stamp(r.opts.Now()), CreatedBy: by.Name,
 	}
 }
 
-func keyText(id muster.KeyID, secret auth.Secret) string {
+func keyText(id model.KeyID, secret auth.Secret) string {
 	return auth.Key{ID: string(id), Secret: secret}.Text()
 }
 
 // RevokeAccessKey revokes a key and closes every stream that it opened. This cannot be undone. Revoking a revoked key
 // changes nothing. CONFLICT: it is the last valid ADMIN key.
-func (r *Registry) RevokeAccessKey(ctx context.Context, id muster.KeyID) (*muster.AccessKey, int64, error) {
-	return r.changeKey(ctx, id, func(v View, w *Writes, k *muster.AccessKey) (*muster.AccessKey, error) {
+func (r *Registry) RevokeAccessKey(ctx context.Context, id model.KeyID) (*model.AccessKey, int64, error) {
+	return r.changeKey(ctx, id, func(v View, w *Writes, k *model.AccessKey) (*model.AccessKey, error) {
 		if k.RevokedAt != nil {
 			return k, nil
 		}
 		if r.lastAdmin(v, k) {
-			return nil, muster.Errorf(muster.Conflict,
+			return nil, model.Errorf(model.Conflict,
 				"%s is the last active ADMIN key, and only ADMIN keys can create keys: create another ADMIN key first",
 				k.ID)
 		}
@@ -103,7 +103,7 @@ func (r *Registry) RevokeAccessKey(ctx context.Context, id muster.KeyID) (*muste
 	})
 }
 
-func (r *Registry) revoke(w *Writes, k *muster.AccessKey, reason string) *muster.AccessKey {
+func (r *Registry) revoke(w *Writes, k *model.AccessKey, reason string) *model.AccessKey {
 	next := k.Clone()
 	next.RevokedAt = new(state.Stamp(r.opts.Now()))
 	next.FormerHash, next.FormerUntil = "", nil
@@ -112,12 +112,12 @@ func (r *Registry) revoke(w *Writes, k *muster.AccessKey, reason string) *muster
 }
 
 // lastAdmin reports whether k is the only valid ADMIN key that does not expire.
-func (r *Registry) lastAdmin(v View, k *muster.AccessKey) bool {
-	if k.Role != muster.Admin || k.ExpiresAt != nil {
+func (r *Registry) lastAdmin(v View, k *model.AccessKey) bool {
+	if k.Role != model.Admin || k.ExpiresAt != nil {
 		return false
 	}
 	for other := range v.Keys() {
-		if other.ID != k.ID && other.Role == muster.Admin && other.ExpiresAt == nil && other.RevokedAt == nil {
+		if other.ID != k.ID && other.Role == model.Admin && other.ExpiresAt == nil && other.RevokedAt == nil {
 			return false
 		}
 	}
@@ -126,14 +126,14 @@ func (r *Registry) lastAdmin(v View, k *muster.AccessKey) bool {
 
 // RotateAccessKey gives a key a new secret. The old secret stays valid for the overlap, so that its holders can change
 // over. An overlap of 0 revokes it at once and closes its streams.
-func (r *Registry) RotateAccessKey(ctx context.Context, id muster.KeyID, overlap time.Duration) (k *muster.AccessKey, text string, revision int64, err error) {
-	if overlap < 0 || overlap > muster.MaxKeyOverlap {
-		return nil, "", 0, muster.InvalidField("overlap", "%s is not between 0s and %s", overlap, muster.MaxKeyOverlap)
+func (r *Registry) RotateAccessKey(ctx context.Context, id model.KeyID, overlap time.Duration) (k *model.AccessKey, text string, revision int64, err error) {
+	if overlap < 0 || overlap > model.MaxKeyOverlap {
+		return nil, "", 0, model.InvalidField("overlap", "%s is not between 0s and %s", overlap, model.MaxKeyOverlap)
 	}
 	secret := auth.NewSecret()
-	k, revision, err = r.changeKey(ctx, id, func(v View, w *Writes, k *muster.AccessKey) (*muster.AccessKey, error) {
-		if status := r.KeyStatus(k); status != muster.KeyActive {
-			return nil, muster.Errorf(muster.Conflict, "the key %s is %s: create a new one", k.ID, status)
+	k, revision, err = r.changeKey(ctx, id, func(v View, w *Writes, k *model.AccessKey) (*model.AccessKey, error) {
+		if status := r.KeyStatus(k); status != model.KeyActive {
+			return nil, model.Errorf(model.Conflict, "the key %s is %s: create a new one", k.ID, status)
 		}
 		if overlap == 0 {
 			r.endSessions(v, w, k.ID, "its key was rotated")
@@ -146,7 +146,7 @@ func (r *Registry) RotateAccessKey(ctx context.Context, id muster.KeyID, overlap
 	return k, keyText(k.ID, secret), revision, nil
 }
 
-func (r *Registry) rotate(w *Writes, k *muster.AccessKey, secret auth.Secret, overlap time.Duration) *muster.AccessKey {
+func (r *Registry) rotate(w *Writes, k *model.AccessKey, secret auth.Secret, overlap time.Duration) *model.AccessKey {
 	next := k.Clone()
 	next.FormerHash, next.FormerUntil = "", nil
 	if overlap > 0 {
@@ -158,11 +158,11 @@ func (r *Registry) rotate(w *Writes, k *muster.AccessKey, secret auth.Secret, ov
 	return next
 }
 
-func (r *Registry) changeKey(ctx context.Context, id muster.KeyID, change func(View, *Writes, *muster.AccessKey) (*muster.AccessKey, error)) (*muster.AccessKey, int64, error) {
-	if err := muster.CheckID("id", string(id)); err != nil {
+func (r *Registry) changeKey(ctx context.Context, id model.KeyID, change func(View, *Writes, *model.AccessKey) (*model.AccessKey, error)) (*model.AccessKey, int64, error) {
+	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	var out *muster.AccessKey
+	var out *model.AccessKey
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		id, err := r.keyID(v, id)
 		if err != nil {
@@ -170,7 +170,7 @@ func (r *Registry) changeKey(ctx context.Context, id muster.KeyID, change func(V
 		}
 		k := v.Key(id)
 		if k == nil {
-			return muster.Errorf(muster.NotFound, "there is no key %q: see the list of keys", id)
+			return model.Errorf(model.NotFound, "there is no key %q: see the list of keys", id)
 		}
 		out, err = change(v, w, k)
 		return err
@@ -185,10 +185,10 @@ func (r *Registry) changeKey(ctx context.Context, id muster.KeyID, change func(V
 // server but have lost their key.
 func (r *Registry) RecoverAdminKey(ctx context.Context, name string) (string, error) {
 	secret := auth.NewSecret()
-	by := muster.Principal{Name: itself.Name, Action: "newAdminKey"}
-	var made *muster.AccessKey
+	by := model.Principal{Name: itself.Name, Action: "newAdminKey"}
+	var made *model.AccessKey
 	_, err := r.commits.Submit(ctx, itself, r.audited(by, func(v View, w *Writes) error {
-		made = r.newKey(v, by, name, muster.Admin, secret)
+		made = r.newKey(v, by, name, model.Admin, secret)
 		w.Key(made, "created at a start with --new-admin-key")
 		return nil
 	}))
@@ -203,11 +203,11 @@ func (r *Registry) RecoverAdminKey(ctx context.Context, name string) (string, er
 // is "".
 func (r *Registry) EnsureAdminKey(ctx context.Context, name string) (string, error) {
 	secret := auth.NewSecret()
-	var made *muster.AccessKey
+	var made *model.AccessKey
 	_, err := r.commits.Submit(ctx, itself, func(v View, w *Writes) error {
 		made = nil
 		for k := range v.Keys() {
-			if k.Role != muster.Admin || k.ExpiresAt != nil || k.RevokedAt != nil {
+			if k.Role != model.Admin || k.ExpiresAt != nil || k.RevokedAt != nil {
 				continue
 			}
 			if k.Name == name && r.LastUsed(k) == nil {
@@ -215,7 +215,7 @@ func (r *Registry) EnsureAdminKey(ctx context.Context, name string) (string, err
 			}
 			return nil
 		}
-		made = r.newKey(v, muster.Principal{Name: itself.Name}, name, muster.Admin, secret)
+		made = r.newKey(v, model.Principal{Name: itself.Name}, name, model.Admin, secret)
 		w.Key(made, "created at the first start")
 		return nil
 	})

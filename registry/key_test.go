@@ -10,14 +10,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
 // made makes an access key and returns it with its text.
-func (w *world) made(t *testing.T, in muster.CreateAccessKeyInput) (*muster.AccessKey, string) {
+func (w *world) made(t *testing.T, in model.CreateAccessKeyInput) (*model.AccessKey, string) {
 	t.Helper()
 	k, text, _, err := w.CreateAccessKey(ctx, in)
 	if err != nil {
@@ -34,13 +34,13 @@ func opens(w *world, text string) error {
 
 func TestKey_CreatedAndPresented(t *testing.T) {
 	w := open(t, setup{})
-	scope := &muster.KeyScope{Nodes: []string{"web-*"}}
-	k, text := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Operator, Scope: scope})
+	scope := &model.KeyScope{Nodes: []string{"web-*"}}
+	k, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Operator, Scope: scope})
 	if k.ID != "k-1" || k.CreatedBy != "alice" || !strings.HasPrefix(text, "muster_k-1_") {
 		t.Fatalf("key %+v, text %s", k, text)
 	}
 	p, err := w.Authenticate(" "+text+"\n", "192.0.2.1")
-	if err != nil || p.Key != "k-1" || p.Name != "ci" || p.Role != muster.Operator || p.Addr != "192.0.2.1" || p.Scope.Nodes[0] != "web-*" || !p.Expires.IsZero() {
+	if err != nil || p.Key != "k-1" || p.Name != "ci" || p.Role != model.Operator || p.Addr != "192.0.2.1" || p.Scope.Nodes[0] != "web-*" || !p.Expires.IsZero() {
 		t.Fatalf("presented: %+v, %v", p, err)
 	}
 	other := auth.Key{ID: "k-1", Secret: auth.NewSecret()}.Text()
@@ -55,7 +55,7 @@ func TestKey_CreatedAndPresented(t *testing.T) {
 		"somebody else's secret": {"hunter2", "not an access key"},
 	} {
 		err := opens(w, c.text)
-		wantCode(t, err, muster.Unauthenticated)
+		wantCode(t, err, model.Unauthenticated)
 		if !strings.Contains(err.Error(), c.says) || c.text != "" && strings.Contains(err.Error(), c.text) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -70,31 +70,31 @@ func TestKey_RefusesInputs(t *testing.T) {
 	w := open(t, setup{})
 	soon := time.Now().Add(time.Hour)
 	for name, c := range map[string]struct {
-		in    muster.CreateAccessKeyInput
+		in    model.CreateAccessKeyInput
 		field string
 	}{
-		"no name":                    {muster.CreateAccessKeyInput{Role: muster.Viewer}, "name"},
-		"a name with a space":        {muster.CreateAccessKeyInput{Name: "a b", Role: muster.Viewer}, "name"},
-		"a key's text as the name":   {muster.CreateAccessKeyInput{Name: auth.Key{ID: "k-1", Secret: auth.NewSecret()}.Text(), Role: muster.Viewer}, "name"},
-		"no role":                    {muster.CreateAccessKeyInput{Name: "a"}, "role"},
-		"the role of who joins":      {muster.CreateAccessKeyInput{Name: "a", Role: muster.JoiningNode}, "role"},
-		"ended already":              {muster.CreateAccessKeyInput{Name: "a", Role: muster.Viewer, ExpiresAt: new(time.Now())}, "expiresAt"},
-		"in the year 10000":          {muster.CreateAccessKeyInput{Name: "a", Role: muster.Viewer, ExpiresAt: new(time.Date(9999, 12, 31, 23, 0, 0, 0, time.FixedZone("", -7200)))}, "expiresAt"},
-		"a NODE key for no node":     {muster.CreateAccessKeyInput{Name: "a", Role: muster.NodeAgent, ExpiresAt: &soon}, "scope.nodes"},
-		"an ADMIN with a scope":      {muster.CreateAccessKeyInput{Name: "a", Role: muster.Admin, Scope: &muster.KeyScope{Nodes: []string{"a"}}}, "scope"},
-		"clusters of an OPERATOR":    {muster.CreateAccessKeyInput{Name: "a", Role: muster.Operator, Scope: &muster.KeyScope{Clusters: []string{"a"}}}, "scope"},
-		"nodes of a REGISTRAR":       {muster.CreateAccessKeyInput{Name: "a", Role: muster.Registrar, Scope: &muster.KeyScope{Nodes: []string{"a"}}}, "scope.nodes"},
-		"no nodes, which is all":     {muster.CreateAccessKeyInput{Name: "a", Role: muster.Operator, Scope: &muster.KeyScope{Nodes: []string{}}}, "scope.nodes"},
-		"an empty pattern":           {muster.CreateAccessKeyInput{Name: "a", Role: muster.Operator, Scope: &muster.KeyScope{Nodes: []string{""}}}, "scope.nodes"},
-		"a pattern of another kind":  {muster.CreateAccessKeyInput{Name: "a", Role: muster.Operator, Scope: &muster.KeyScope{Nodes: []string{"[a-z]"}}}, "scope.nodes"},
-		"a pattern with a NUL":       {muster.CreateAccessKeyInput{Name: "a", Role: muster.Operator, Scope: &muster.KeyScope{Nodes: []string{"a\x00"}}}, "scope.nodes"},
-		"too many patterns":          {muster.CreateAccessKeyInput{Name: "a", Role: muster.Operator, Scope: &muster.KeyScope{Nodes: strings.Split(strings.Repeat("a,", 40)+"a", ",")}}, "scope.nodes"},
-		"a requestId that is a book": {muster.CreateAccessKeyInput{Name: "a", Role: muster.Viewer, RequestID: strings.Repeat("a", 200)}, "requestId"},
+		"no name":                    {model.CreateAccessKeyInput{Role: model.Viewer}, "name"},
+		"a name with a space":        {model.CreateAccessKeyInput{Name: "a b", Role: model.Viewer}, "name"},
+		"a key's text as the name":   {model.CreateAccessKeyInput{Name: auth.Key{ID: "k-1", Secret: auth.NewSecret()}.Text(), Role: model.Viewer}, "name"},
+		"no role":                    {model.CreateAccessKeyInput{Name: "a"}, "role"},
+		"the role of who joins":      {model.CreateAccessKeyInput{Name: "a", Role: model.JoiningNode}, "role"},
+		"ended already":              {model.CreateAccessKeyInput{Name: "a", Role: model.Viewer, ExpiresAt: new(time.Now())}, "expiresAt"},
+		"in the year 10000":          {model.CreateAccessKeyInput{Name: "a", Role: model.Viewer, ExpiresAt: new(time.Date(9999, 12, 31, 23, 0, 0, 0, time.FixedZone("", -7200)))}, "expiresAt"},
+		"a NODE key for no node":     {model.CreateAccessKeyInput{Name: "a", Role: model.NodeAgent, ExpiresAt: &soon}, "scope.nodes"},
+		"an ADMIN with a scope":      {model.CreateAccessKeyInput{Name: "a", Role: model.Admin, Scope: &model.KeyScope{Nodes: []string{"a"}}}, "scope"},
+		"clusters of an OPERATOR":    {model.CreateAccessKeyInput{Name: "a", Role: model.Operator, Scope: &model.KeyScope{Clusters: []string{"a"}}}, "scope"},
+		"nodes of a REGISTRAR":       {model.CreateAccessKeyInput{Name: "a", Role: model.Registrar, Scope: &model.KeyScope{Nodes: []string{"a"}}}, "scope.nodes"},
+		"no nodes, which is all":     {model.CreateAccessKeyInput{Name: "a", Role: model.Operator, Scope: &model.KeyScope{Nodes: []string{}}}, "scope.nodes"},
+		"an empty pattern":           {model.CreateAccessKeyInput{Name: "a", Role: model.Operator, Scope: &model.KeyScope{Nodes: []string{""}}}, "scope.nodes"},
+		"a pattern of another kind":  {model.CreateAccessKeyInput{Name: "a", Role: model.Operator, Scope: &model.KeyScope{Nodes: []string{"[a-z]"}}}, "scope.nodes"},
+		"a pattern with a NUL":       {model.CreateAccessKeyInput{Name: "a", Role: model.Operator, Scope: &model.KeyScope{Nodes: []string{"a\x00"}}}, "scope.nodes"},
+		"too many patterns":          {model.CreateAccessKeyInput{Name: "a", Role: model.Operator, Scope: &model.KeyScope{Nodes: strings.Split(strings.Repeat("a,", 40)+"a", ",")}}, "scope.nodes"},
+		"a requestId that is a book": {model.CreateAccessKeyInput{Name: "a", Role: model.Viewer, RequestID: strings.Repeat("a", 200)}, "requestId"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, _, _, err := w.CreateAccessKey(ctx, c.in)
-			wantCode(t, err, muster.Invalid)
-			if e := err.(*muster.Error); e.Field != c.field || len(c.in.Name) > 40 && strings.Contains(e.Message, c.in.Name) {
+			wantCode(t, err, model.Invalid)
+			if e := err.(*model.Error); e.Field != c.field || len(c.in.Name) > 40 && strings.Contains(e.Message, c.in.Name) {
 				t.Errorf("field %q: %v", e.Field, err)
 			}
 		})
@@ -103,15 +103,15 @@ func TestKey_RefusesInputs(t *testing.T) {
 
 func TestKey_RequestID(t *testing.T) {
 	w := open(t, setup{})
-	in := muster.CreateAccessKeyInput{Name: "ci", Role: muster.Viewer, RequestID: "r1"}
+	in := model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer, RequestID: "r1"}
 	first, text := w.made(t, in)
 	again, none := w.made(t, in)
 	if again.ID != first.ID || text == "" || none != "" {
 		t.Errorf("%s with a text of %d bytes, then %s with %d", first.ID, len(text), again.ID, len(none))
 	}
-	in.Role = muster.Admin
+	in.Role = model.Admin
 	_, _, _, err := w.CreateAccessKey(ctx, in)
-	wantCode(t, err, muster.Conflict)
+	wantCode(t, err, model.Conflict)
 	if k, text, _, err := w.CreateAccessKey(as("bob"), in); err != nil || k.ID == first.ID || text == "" {
 		t.Errorf("somebody else's requestId: %v, %v", k, err)
 	}
@@ -120,75 +120,75 @@ func TestKey_RequestID(t *testing.T) {
 func TestKey_Revoked(t *testing.T) {
 	told := 0
 	w := open(t, setup{keysChanged: func() { told++ }})
-	k, text := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Operator})
+	k, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Operator})
 	holder := w.holder(t, text)
 	w.join(t, "n1", 4, 4096)
 	before := told
 	got, _, err := w.RevokeAccessKey(ctx, k.ID)
-	if err != nil || got.RevokedAt == nil || w.KeyStatus(got) != muster.KeyRevoked {
+	if err != nil || got.RevokedAt == nil || w.KeyStatus(got) != model.KeyRevoked {
 		t.Fatalf("%+v, %v", got, err)
 	}
 	if told != before+1 {
 		t.Errorf("told %d times that keys changed, want once", told-before)
 	}
 	err = opens(w, text)
-	wantCode(t, err, muster.Unauthenticated)
+	wantCode(t, err, model.Unauthenticated)
 	if !strings.Contains(err.Error(), "k-1 (ci) was revoked") {
 		t.Errorf("its holder is told: %v", err)
 	}
-	if w.Admitted(muster.PrincipalOf(holder)) {
+	if w.Admitted(model.PrincipalOf(holder)) {
 		t.Error("who was let in before still is")
 	}
 	// What was under way when it was revoked does not happen any more.
-	_, _, err = w.LaunchInstance(holder, launch(muster.Nano))
-	wantCode(t, err, muster.Unauthenticated)
+	_, _, err = w.LaunchInstance(holder, launch(model.Nano))
+	wantCode(t, err, model.Unauthenticated)
 	again, _, err := w.RevokeAccessKey(ctx, k.ID)
 	if err != nil || again.Revision != got.Revision {
 		t.Errorf("a second time: %+v, %v", again, err)
 	}
-	for _, f := range []func(muster.KeyID) error{
-		func(id muster.KeyID) error { _, _, err := w.RevokeAccessKey(ctx, id); return err },
-		func(id muster.KeyID) error { _, _, _, err := w.RotateAccessKey(ctx, id, 0); return err },
+	for _, f := range []func(model.KeyID) error{
+		func(id model.KeyID) error { _, _, err := w.RevokeAccessKey(ctx, id); return err },
+		func(id model.KeyID) error { _, _, _, err := w.RotateAccessKey(ctx, id, 0); return err },
 	} {
-		wantCode(t, f("k-77"), muster.NotFound)
-		wantCode(t, f(""), muster.Invalid)
-		err := f(muster.KeyID(text))
-		wantCode(t, err, muster.Invalid)
+		wantCode(t, f("k-77"), model.NotFound)
+		wantCode(t, f(""), model.Invalid)
+		err := f(model.KeyID(text))
+		wantCode(t, err, model.Invalid)
 		if strings.Contains(err.Error(), text) {
 			t.Errorf("the text that was pasted is repeated: %v", err)
 		}
 	}
 	_, _, _, err = w.RotateAccessKey(ctx, k.ID, 0)
-	wantCode(t, err, muster.Conflict)
+	wantCode(t, err, model.Conflict)
 }
 
 func TestKey_TheLastAdminStays(t *testing.T) {
 	w := open(t, setup{})
-	first, _ := w.made(t, muster.CreateAccessKeyInput{Name: "a", Role: muster.Admin})
-	soon, _ := w.made(t, muster.CreateAccessKeyInput{Name: "b", Role: muster.Admin, ExpiresAt: new(time.Now().Add(time.Hour))})
+	first, _ := w.made(t, model.CreateAccessKeyInput{Name: "a", Role: model.Admin})
+	soon, _ := w.made(t, model.CreateAccessKeyInput{Name: "b", Role: model.Admin, ExpiresAt: new(time.Now().Add(time.Hour))})
 	_, _, err := w.RevokeAccessKey(ctx, first.ID) // the other one ends by itself
-	wantCode(t, err, muster.Conflict)
+	wantCode(t, err, model.Conflict)
 	if _, _, err := w.RevokeAccessKey(ctx, soon.ID); err != nil {
 		t.Error(err)
 	}
-	second, _ := w.made(t, muster.CreateAccessKeyInput{Name: "c", Role: muster.Admin})
+	second, _ := w.made(t, model.CreateAccessKeyInput{Name: "c", Role: model.Admin})
 	if _, _, err := w.RevokeAccessKey(ctx, first.ID); err != nil {
 		t.Error(err)
 	}
 	_, _, err = w.RevokeAccessKey(ctx, second.ID)
-	wantCode(t, err, muster.Conflict)
+	wantCode(t, err, model.Conflict)
 }
 
 func TestKey_Rotated(t *testing.T) {
 	const overlap = time.Hour
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
-		k, first := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Viewer})
-		stream := muster.PrincipalOf(w.holder(t, first)) // one that goes on, as a stream does
+		k, first := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer})
+		stream := model.PrincipalOf(w.holder(t, first)) // one that goes on, as a stream does
 		_, second, _, err := w.RotateAccessKey(ctx, k.ID, overlap)
 		if err != nil || second == first {
 			t.Fatal(second, err)
 		}
-		late := muster.PrincipalOf(w.holder(t, first))
+		late := model.PrincipalOf(w.holder(t, first))
 		if !late.Expires.Equal(time.Now().Add(overlap)) {
 			t.Errorf("a stream that the former secret opens ends at %v", late.Expires)
 		}
@@ -197,7 +197,7 @@ func TestKey_Rotated(t *testing.T) {
 		}
 		time.Sleep(overlap + 2*time.Second)
 		synctest.Wait()
-		wantCode(t, opens(w, first), muster.Unauthenticated)
+		wantCode(t, opens(w, first), model.Unauthenticated)
 		if w.Admitted(stream) || w.Admitted(late) || opens(w, second) != nil {
 			t.Error("after the overlap the former secret is in, or the present one is not")
 		}
@@ -218,9 +218,9 @@ func TestKey_Rotated(t *testing.T) {
 				t.Errorf("without an overlap: %v, want good %v", opens(w, text), good)
 			}
 		}
-		for _, span := range []time.Duration{-1, muster.MaxKeyOverlap + 1} {
+		for _, span := range []time.Duration{-1, model.MaxKeyOverlap + 1} {
 			_, _, _, err := w.RotateAccessKey(ctx, k.ID, span)
-			wantCode(t, err, muster.Invalid)
+			wantCode(t, err, model.Invalid)
 		}
 	})
 }
@@ -236,13 +236,13 @@ func TestKey_TellsOfARevocationThatWasFoundOutLater(t *testing.T) {
 		}
 		return nil
 	}})
-	k, text := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Viewer})
+	k, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer})
 	before := told.Load()
 	armed = true
 	_, _, err := w.RevokeAccessKey(ctx, k.ID)
-	wantCode(t, err, muster.Unavailable)
+	wantCode(t, err, model.Unavailable)
 	eventually(t, "it is told", func() bool { return told.Load() > before })
-	wantCode(t, opens(w, text), muster.Unauthenticated)
+	wantCode(t, opens(w, text), model.Unauthenticated)
 }
 
 // Whoever has a stream open with a former secret is put out when the overlap ends,
@@ -252,7 +252,7 @@ func TestKey_TellsThatAnOverlapHasEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var told atomic.Int32
 		w := open(t, setup{dir: dir, keysChanged: func() { told.Add(1) }})
-		k, _ := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Viewer})
+		k, _ := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer})
 		if _, _, _, err := w.RotateAccessKey(ctx, k.ID, time.Minute); err != nil {
 			t.Fatal(err)
 		}
@@ -274,8 +274,8 @@ func TestKey_TellsThatAnOverlapHasEnded(t *testing.T) {
 func TestKey_Expires(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		end := time.Now().Add(time.Hour)
-		k, text := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Viewer, ExpiresAt: &end})
-		p := muster.PrincipalOf(w.holder(t, text))
+		k, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer, ExpiresAt: &end})
+		p := model.PrincipalOf(w.holder(t, text))
 		if !p.Expires.Equal(end) {
 			t.Errorf("it ends at %v, not %v", p.Expires, end)
 		}
@@ -285,23 +285,23 @@ func TestKey_Expires(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		err := opens(w, text)
-		wantCode(t, err, muster.Unauthenticated)
-		if !strings.Contains(err.Error(), "k-1 (ci) has expired") || w.Admitted(p) || w.KeyStatus(k) != muster.KeyExpired {
+		wantCode(t, err, model.Unauthenticated)
+		if !strings.Contains(err.Error(), "k-1 (ci) has expired") || w.Admitted(p) || w.KeyStatus(k) != model.KeyExpired {
 			t.Errorf("at its end: %v", err)
 		}
 		_, _, _, err = w.RotateAccessKey(ctx, k.ID, 0)
-		wantCode(t, err, muster.Conflict)
+		wantCode(t, err, model.Conflict)
 	})
 }
 
 // An agent's key is checked once, when its socket opens.
 func TestKey_AHeartbeatIsAUse(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
-		k, text := w.made(t, muster.CreateAccessKeyInput{Name: "agents", Role: muster.Admin})
+		k, text := w.made(t, model.CreateAccessKeyInput{Name: "agents", Role: model.Admin})
 		agent := w.holder(t, text)
 		time.Sleep(3 * time.Hour)
 		n := w.join(t, "n1", 2, 1024)
-		if _, err := w.Heartbeat(agent, muster.HeartbeatInput{UID: n.UID, Incarnation: 1}); err != nil {
+		if _, err := w.Heartbeat(agent, model.HeartbeatInput{UID: n.UID, Incarnation: 1}); err != nil {
 			t.Fatal(err)
 		}
 		if at := w.LastUsed(k); time.Since(*at) > time.Minute {
@@ -312,7 +312,7 @@ func TestKey_AHeartbeatIsAUse(t *testing.T) {
 
 func TestKey_LastUsedToTheHour(t *testing.T) {
 	bubbleWith(t, forDays(registry.Options{}), func(t *testing.T, w *world, l *ledger) {
-		k, text := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Viewer})
+		k, text := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer})
 		if w.LastUsed(k) != nil {
 			t.Error("it was used before it was made")
 		}
@@ -342,17 +342,17 @@ func TestKey_LastUsedToTheHour(t *testing.T) {
 func TestKey_OutlivesARestart(t *testing.T) {
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
-	scope := &muster.KeyScope{Nodes: []string{"a*", "b"}}
-	k, former := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Operator, Scope: scope, ExpiresAt: new(time.Now().Add(time.Hour))})
+	scope := &model.KeyScope{Nodes: []string{"a*", "b"}}
+	k, former := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Operator, Scope: scope, ExpiresAt: new(time.Now().Add(time.Hour))})
 	_, text, _, err := w.RotateAccessKey(ctx, k.ID, time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
-	gone, revoked := w.made(t, muster.CreateAccessKeyInput{Name: "gone", Role: muster.Viewer})
+	gone, revoked := w.made(t, model.CreateAccessKeyInput{Name: "gone", Role: model.Viewer})
 	if _, _, err := w.RevokeAccessKey(ctx, gone.ID); err != nil {
 		t.Fatal(err)
 	}
-	token, tokenText, _, err := w.CreateJoinToken(ctx, muster.CreateJoinTokenInput{Labels: muster.Map{"zone": "a"}, Role: muster.ServiceRole})
+	token, tokenText, _, err := w.CreateJoinToken(ctx, model.CreateJoinTokenInput{Labels: model.Map{"zone": "a"}, Role: model.ServiceRole})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -374,20 +374,20 @@ func TestKey_OutlivesARestart(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	wantCode(t, opens(w, revoked), muster.Unauthenticated)
-	if got := w.View().Token(token.ID); got == nil || got.Labels["zone"] != "a" || got.Role != muster.ServiceRole {
+	wantCode(t, opens(w, revoked), model.Unauthenticated)
+	if got := w.View().Token(token.ID); got == nil || got.Labels["zone"] != "a" || got.Role != model.ServiceRole {
 		t.Errorf("the token is %+v", got)
 	}
 	if p, err := w.Authenticate(tokenText, ""); err != nil || p.Token != token.ID {
 		t.Errorf("the token: %+v, %v", p, err)
 	}
-	if next, _ := w.made(t, muster.CreateAccessKeyInput{Name: "next", Role: muster.Viewer}); next.ID != "k-4" {
+	if next, _ := w.made(t, model.CreateAccessKeyInput{Name: "next", Role: model.Viewer}); next.ID != "k-4" {
 		t.Errorf("the next key is %s", next.ID)
 	}
 }
 
 // deref is a key with its times in place of the pointers to them.
-func deref(k muster.AccessKey) []any {
+func deref(k model.AccessKey) []any {
 	until, ends := value(k.FormerUntil), value(k.ExpiresAt)
 	k.FormerUntil, k.ExpiresAt = nil, nil
 	return []any{k, until, ends}
@@ -404,13 +404,13 @@ func TestKey_EndedOnesAreForgottenWithTheAudit(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		w := open(t, setup{dir: dir, opts: forDays(registry.Options{KeepAudit: 24 * time.Hour})})
-		good, _ := w.made(t, muster.CreateAccessKeyInput{Name: "good", Role: muster.Viewer})
-		revoked, _ := w.made(t, muster.CreateAccessKeyInput{Name: "revoked", Role: muster.Viewer})
-		expired, text := w.made(t, muster.CreateAccessKeyInput{Name: "expired", Role: muster.Viewer, ExpiresAt: new(time.Now().Add(time.Hour))})
+		good, _ := w.made(t, model.CreateAccessKeyInput{Name: "good", Role: model.Viewer})
+		revoked, _ := w.made(t, model.CreateAccessKeyInput{Name: "revoked", Role: model.Viewer})
+		expired, text := w.made(t, model.CreateAccessKeyInput{Name: "expired", Role: model.Viewer, ExpiresAt: new(time.Now().Add(time.Hour))})
 		if _, _, err := w.RevokeAccessKey(ctx, revoked.ID); err != nil {
 			t.Fatal(err)
 		}
-		token, _, _, err := w.CreateJoinToken(ctx, muster.CreateJoinTokenInput{})
+		token, _, _, err := w.CreateJoinToken(ctx, model.CreateJoinTokenInput{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -428,13 +428,13 @@ func TestKey_EndedOnesAreForgottenWithTheAudit(t *testing.T) {
 		if v.Key(revoked.ID) != nil || v.Key(expired.ID) != nil || v.Token(token.ID) != nil || v.Key(good.ID) == nil {
 			t.Error("what has ended is kept for longer, or what is good was forgotten")
 		}
-		wantCode(t, opens(w, text), muster.Unauthenticated)
+		wantCode(t, opens(w, text), model.Unauthenticated)
 		w.stop()
 	})
 }
 
 func TestEnsureAdminKey(t *testing.T) {
-	admin := muster.CreateAccessKeyInput{Name: "ops", Role: muster.Admin}
+	admin := model.CreateAccessKeyInput{Name: "ops", Role: model.Admin}
 	for name, c := range map[string]struct {
 		before func(t *testing.T, w *world) (former string)
 		makes  bool
@@ -457,7 +457,7 @@ func TestEnsureAdminKey(t *testing.T) {
 			return ""
 		}, true},
 		"an OPERATOR": {func(t *testing.T, w *world) string {
-			w.made(t, muster.CreateAccessKeyInput{Name: "admin", Role: muster.Operator})
+			w.made(t, model.CreateAccessKeyInput{Name: "admin", Role: model.Operator})
 			return ""
 		}, true},
 	} {
@@ -471,11 +471,11 @@ func TestEnsureAdminKey(t *testing.T) {
 			if text == "" {
 				return
 			}
-			if p, err := w.Authenticate(text, ""); err != nil || p.Role != muster.Admin {
+			if p, err := w.Authenticate(text, ""); err != nil || p.Role != model.Admin {
 				t.Errorf("%+v, %v", p, err)
 			}
 			if former != "" {
-				wantCode(t, opens(w, former), muster.Unauthenticated)
+				wantCode(t, opens(w, former), model.Unauthenticated)
 			}
 		})
 	}
@@ -484,10 +484,10 @@ func TestEnsureAdminKey(t *testing.T) {
 func TestKeys_InPages(t *testing.T) {
 	w := open(t, setup{})
 	for k := range 12 {
-		w.made(t, muster.CreateAccessKeyInput{Name: fmt.Sprintf("key-%d", k), Role: muster.Viewer})
+		w.made(t, model.CreateAccessKeyInput{Name: fmt.Sprintf("key-%d", k), Role: model.Viewer})
 	}
 	var got []string
-	page := muster.PageInput{First: new(5)}
+	page := model.PageInput{First: new(5)}
 	for {
 		c, err := w.AccessKeys(page)
 		if err != nil || c.TotalCount() != 12 {
@@ -505,6 +505,6 @@ func TestKeys_InPages(t *testing.T) {
 	if strings.Join(got, " ") != want {
 		t.Errorf("%v", got)
 	}
-	_, err := w.AccessKeys(muster.PageInput{After: new("?")})
-	wantCode(t, err, muster.Invalid)
+	_, err := w.AccessKeys(model.PageInput{After: new("?")})
+	wantCode(t, err, model.Invalid)
 }

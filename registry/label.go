@@ -4,54 +4,54 @@ import (
 	"context"
 	"maps"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // LabelNode edits a node's labels. The edits apply on top of the labels that the agent registers with, and persist when
 // it registers again.
-func (r *Registry) LabelNode(ctx context.Context, in muster.LabelInput) (*muster.Node, int64, error) {
+func (r *Registry) LabelNode(ctx context.Context, in model.LabelInput) (*model.Node, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
-	return r.changeNode(ctx, in.ID, func(_ View, w *Writes, n *muster.Node) (*muster.Node, error) {
+	return r.changeNode(ctx, in.ID, func(_ View, w *Writes, n *model.Node) (*model.Node, error) {
 		after := n.Clone()
 		if after.LabelEdits == nil {
-			after.LabelEdits = muster.Edits{}
+			after.LabelEdits = model.Edits{}
 		}
 		maps.Copy(after.LabelEdits, edits(in))
 		after.Labels = after.AgentLabels.Edited(after.LabelEdits)
-		if err := muster.CheckMap("set", after.Labels); err != nil {
+		if err := model.CheckMap("set", after.Labels); err != nil {
 			return nil, err
 		}
 		if maps.Equal(after.Labels, n.Labels) {
 			return n, nil
 		}
-		w.Node(after, "labelled by "+muster.PrincipalOf(ctx).Name)
+		w.Node(after, "labelled by "+model.PrincipalOf(ctx).Name)
 		return after, nil
 	})
 }
 
 // LabelInstance edits an instance's labels.
-func (r *Registry) LabelInstance(ctx context.Context, in muster.LabelInput) (*muster.Instance, int64, error) {
+func (r *Registry) LabelInstance(ctx context.Context, in model.LabelInput) (*model.Instance, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
-	return r.changeInstance(ctx, muster.InstanceID(in.ID), func(_ View, w *Writes, i *muster.Instance) (*muster.Instance, error) {
+	return r.changeInstance(ctx, model.InstanceID(in.ID), func(_ View, w *Writes, i *model.Instance) (*model.Instance, error) {
 		after := i.Clone()
 		after.Labels = i.Labels.Edited(edits(in))
-		if err := muster.CheckMap("set", after.Labels); err != nil {
+		if err := model.CheckMap("set", after.Labels); err != nil {
 			return nil, err
 		}
 		if maps.Equal(after.Labels, i.Labels) {
 			return i, nil
 		}
-		w.Instance(after, "labelled by "+muster.PrincipalOf(ctx).Name)
+		w.Instance(after, "labelled by "+model.PrincipalOf(ctx).Name)
 		return after, nil
 	})
 }
 
-func edits(in muster.LabelInput) muster.Edits {
-	out := muster.Edits{}
+func edits(in model.LabelInput) model.Edits {
+	out := model.Edits{}
 	for k, v := range in.Set {
 		out[k] = &v
 	}

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // grants records when each node last fetched its assignments, which renews the leases of its instances. The node counts
@@ -12,28 +12,28 @@ import (
 type grants struct {
 	mu     sync.Mutex
 	opened time.Time // an earlier server may have granted leases until then
-	last   map[muster.NodeUID]time.Time
+	last   map[model.NodeUID]time.Time
 }
 
 // stamp must be called before the state is read for the assignments. Then a grant is either recorded before a lease is
 // found to have expired, or its assignments already order the removal.
-func (g *grants) stamp(uid muster.NodeUID) {
+func (g *grants) stamp(uid model.NodeUID) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.last == nil {
-		g.last = map[muster.NodeUID]time.Time{}
+		g.last = map[model.NodeUID]time.Time{}
 	}
 	g.last[uid] = time.Now()
 }
 
-func (g *grants) forget(uid muster.NodeUID) {
+func (g *grants) forget(uid model.NodeUID) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	delete(g.last, uid)
 }
 
 // expired reports whether the last lease that an instance can have received is over.
-func (g *grants) expired(i *muster.Instance) bool {
+func (g *grants) expired(i *model.Instance) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return time.Since(later(g.opened, g.last[i.NodeUID])) >= withMargin(i.Lease)
@@ -51,7 +51,7 @@ func (r *Registry) leaseTerm() time.Duration {
 
 // fenceable reports whether a removed replica holds a lease that has expired. The removal must be committed: until
 // then, the node could still be told to run the replica.
-func (r *Registry) fenceable(s *muster.Service, i *muster.Instance, l *laps) bool {
+func (r *Registry) fenceable(s *model.Service, i *model.Instance, l *laps) bool {
 	committed := r.View()
 	if i.Lease == 0 || !isEnding(committed.Service(s.ID), committed.AnyInstance(i.ID)) {
 		return false
@@ -62,7 +62,7 @@ func (r *Registry) fenceable(s *muster.Service, i *muster.Instance, l *laps) boo
 }
 
 // fence records that the leases of instances have expired.
-func fence(w *Writes, expired []*muster.Instance) {
+func fence(w *Writes, expired []*model.Instance) {
 	for _, i := range expired {
 		next := i.Clone()
 		next.Lease = 0

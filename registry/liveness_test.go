@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
 )
@@ -24,17 +24,17 @@ type ledger struct {
 	commits, flushes, uses int
 }
 
-func (l *ledger) Commit(ctx context.Context, b *muster.Batch) error {
+func (l *ledger) Commit(ctx context.Context, b *model.Batch) error {
 	l.commits++
 	return l.Store.Commit(ctx, b)
 }
 
-func (l *ledger) SaveLastSeen(ctx context.Context, seen map[muster.NodeUID]time.Time) error {
+func (l *ledger) SaveLastSeen(ctx context.Context, seen map[model.NodeUID]time.Time) error {
 	l.flushes++
 	return l.Store.SaveLastSeen(ctx, seen)
 }
 
-func (l *ledger) SaveLastUsed(ctx context.Context, used map[muster.KeyID]time.Time) error {
+func (l *ledger) SaveLastUsed(ctx context.Context, used map[model.KeyID]time.Time) error {
 	l.uses++
 	return l.Store.SaveLastUsed(ctx, used)
 }
@@ -64,9 +64,9 @@ func bubbleWith(t *testing.T, o registry.Options, test func(t *testing.T, w *wor
 	})
 }
 
-func (w *world) beat(t testing.TB, n *muster.Node) {
+func (w *world) beat(t testing.TB, n *model.Node) {
 	t.Helper()
-	if _, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation}); err != nil {
+	if _, err := w.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation}); err != nil {
 		t.Fatalf("beat of %s: %v", n.ID, err)
 	}
 }
@@ -74,8 +74,8 @@ func (w *world) beat(t testing.TB, n *muster.Node) {
 func TestLiveness_SilenceAndReturn(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 2, 1024)
-		i := w.launch(t, launch(muster.Nano))
-		status := func(want muster.NodeStatus) {
+		i := w.launch(t, launch(model.Nano))
+		status := func(want model.NodeStatus) {
 			t.Helper()
 			synctest.Wait()
 			if got := w.Node("n1"); got == nil || got.Status != want {
@@ -83,32 +83,32 @@ func TestLiveness_SilenceAndReturn(t *testing.T) {
 			}
 		}
 		time.Sleep(29 * time.Second)
-		status(muster.Healthy)
+		status(model.Healthy)
 		time.Sleep(2 * time.Second)
-		status(muster.Unhealthy)
-		_, _, err := w.LaunchInstance(ctx, launch(muster.Nano))
-		wantCode(t, err, muster.NoCapacity)
+		status(model.Unhealthy)
+		_, _, err := w.LaunchInstance(ctx, launch(model.Nano))
+		wantCode(t, err, model.NoCapacity)
 		w.beat(t, n)
-		status(muster.Healthy) // at once
+		status(model.Healthy) // at once
 		time.Sleep(299 * time.Second)
-		status(muster.Unhealthy)
+		status(model.Unhealthy)
 		time.Sleep(3 * time.Second)
 		synctest.Wait()
 		if got := w.Node("n1"); got != nil {
 			t.Fatalf("node is %+v after 5 min of silence, want it pruned", got)
 		}
-		wantStatus(t, w, i.ID, muster.Lost)
-		_, err = w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: 1})
-		wantCode(t, err, muster.UnknownNode)
+		wantStatus(t, w, i.ID, model.Lost)
+		_, err = w.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1})
+		wantCode(t, err, model.UnknownNode)
 
 		back := nodeInput("n1", 2, 1024)
 		back.UID, back.Incarnation, back.Epoch = &n.UID, 2, w.ServerInfo().Epoch
-		back.Instances = []muster.InstanceReportInput{{Machine: i.Machine, Epoch: back.Epoch, ID: i.ID, Generation: 1, Status: muster.Running}}
+		back.Instances = []model.InstanceReportInput{{Machine: i.Machine, Epoch: back.Epoch, ID: i.ID, Generation: 1, Status: model.Running}}
 		out, err := w.RegisterNode(ctx, back)
-		if err != nil || out.Node.UID != n.UID || out.Node.Status != muster.Healthy {
+		if err != nil || out.Node.UID != n.UID || out.Node.Status != model.Healthy {
 			t.Fatalf("it returned as %+v, %v", out, err)
 		}
-		wantStatus(t, w, i.ID, muster.Running)
+		wantStatus(t, w, i.ID, model.Running)
 	})
 }
 
@@ -122,12 +122,12 @@ func TestLiveness_StartupGrace(t *testing.T) {
 		w = open(t, setup{dir: dir})
 		time.Sleep(29 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got.Status != muster.Healthy {
+		if got := w.Node("n1"); got.Status != model.Healthy {
 			t.Fatalf("node is %s within the grace", got.Status)
 		}
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got.Status != muster.Unhealthy {
+		if got := w.Node("n1"); got.Status != model.Unhealthy {
 			t.Fatalf("node is %s after the grace", got.Status)
 		}
 		w.stop()
@@ -140,7 +140,7 @@ func TestLiveness_FailedExpiryIsTriedAgain(t *testing.T) {
 		var broken atomic.Bool
 		w := open(t, setup{dir: dir, fault: func(p store.Point) error {
 			if broken.Load() && p == store.BeforeCommit {
-				return muster.Errorf(muster.Unavailable, "the disk is full")
+				return model.Errorf(model.Unavailable, "the disk is full")
 			}
 			return nil
 		}})
@@ -148,13 +148,13 @@ func TestLiveness_FailedExpiryIsTriedAgain(t *testing.T) {
 		broken.Store(true)
 		time.Sleep(40 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got.Status != muster.Healthy {
+		if got := w.Node("n1"); got.Status != model.Healthy {
 			t.Fatalf("node is %s though no commit succeeded", got.Status)
 		}
 		broken.Store(false)
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got.Status != muster.Unhealthy {
+		if got := w.Node("n1"); got.Status != model.Unhealthy {
 			t.Fatalf("node is %s, the expiry was not tried again", got.Status)
 		}
 		w.stop()
@@ -174,12 +174,12 @@ func TestLiveness_ANodeIsNeverSeenWithoutItsRegistrationsBeat(t *testing.T) {
 		gaveUp, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
 		_, err := w.RegisterNode(gaveUp, nodeInput("n1", 2, 1024))
-		wantCode(t, err, muster.Unavailable)
+		wantCode(t, err, model.Unavailable)
 		time.Sleep(time.Minute) // the start-up grace is over
 		close(stalled)
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got == nil || got.Status != muster.Healthy || w.ServerInfo().Revision != 1 {
+		if got := w.Node("n1"); got == nil || got.Status != model.Healthy || w.ServerInfo().Revision != 1 {
 			t.Errorf("5 s after its registration was committed the node is %+v, at revision %d", got, w.ServerInfo().Revision)
 		}
 		w.stop()
@@ -194,7 +194,7 @@ func TestLiveness_IdleHourChangesNothing(t *testing.T) {
 			l.Store = s
 			return l
 		}})
-		nodes := make([]*muster.Node, 100)
+		nodes := make([]*model.Node, 100)
 		for k := range nodes {
 			nodes[k] = w.join(t, fmt.Sprintf("n%d", k), 2, 1024)
 		}
@@ -245,7 +245,7 @@ func TestLiveness_SilenceIsNoticedAtTheThreshold(t *testing.T) {
 			time.Sleep(apart)
 		}
 		for k, at := range due {
-			for _, want := range []muster.NodeStatus{muster.Healthy, muster.Unhealthy} {
+			for _, want := range []model.NodeStatus{model.Healthy, model.Unhealthy} {
 				time.Sleep(time.Until(at.Add(-time.Millisecond)))
 				synctest.Wait()
 				if got := w.Node(fmt.Sprint("n", k)).Status; got != want {

@@ -4,19 +4,19 @@ import (
 	"context"
 	"slices"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/imageref"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Logins stores the settings of OCI registries. They have passwords, so they are not part of the state.
 type Logins interface {
-	RegistryLogins(ctx context.Context) ([]*muster.RegistryLogin, error)
-	SaveRegistryLogin(ctx context.Context, l muster.RegistryLogin) error
+	RegistryLogins(ctx context.Context) ([]*model.RegistryLogin, error)
+	SaveRegistryLogin(ctx context.Context, l model.RegistryLogin) error
 	DeleteRegistryLogin(ctx context.Context, host string) error
 }
 
 // RegistryLogins returns the settings of all OCI registries without their secrets, sorted by host.
-func (r *Registry) RegistryLogins(ctx context.Context) ([]*muster.RegistryLogin, error) {
+func (r *Registry) RegistryLogins(ctx context.Context) ([]*model.RegistryLogin, error) {
 	if err := r.mayPull(ctx); err != nil {
 		return nil, err
 	}
@@ -28,17 +28,17 @@ func (r *Registry) RegistryLogins(ctx context.Context) ([]*muster.RegistryLogin,
 }
 
 // login returns the settings of a registry; without any, those for anonymous access.
-func (r *Registry) login(ctx context.Context, host string) (l muster.RegistryLogin, found bool, err error) {
+func (r *Registry) login(ctx context.Context, host string) (l model.RegistryLogin, found bool, err error) {
 	all, err := r.Logins.RegistryLogins(ctx)
-	if i := slices.IndexFunc(all, func(l *muster.RegistryLogin) bool { return l.Host == host }); i >= 0 {
+	if i := slices.IndexFunc(all, func(l *model.RegistryLogin) bool { return l.Host == host }); i >= 0 {
 		return *all[i], true, nil
 	}
-	return muster.RegistryLogin{Host: host}, false, err
+	return model.RegistryLogin{Host: host}, false, err
 }
 
 // LoginRegistry stores the settings of an OCI registry, after the registry has accepted them. A new password keeps the
 // earlier CA and permission for plain HTTP. The earlier password is never sent with new settings.
-func (r *Registry) LoginRegistry(ctx context.Context, in muster.RegistryLogin) (*muster.RegistryLogin, int64, error) {
+func (r *Registry) LoginRegistry(ctx context.Context, in model.RegistryLogin) (*model.RegistryLogin, int64, error) {
 	if err := r.mayPull(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -64,20 +64,20 @@ func (r *Registry) LoginRegistry(ctx context.Context, in muster.RegistryLogin) (
 }
 
 // LogoutRegistry deletes the settings of an OCI registry. NOT_FOUND: there are none.
-func (r *Registry) LogoutRegistry(ctx context.Context, host string) (*muster.RegistryLogin, int64, error) {
+func (r *Registry) LogoutRegistry(ctx context.Context, host string) (*model.RegistryLogin, int64, error) {
 	if err := r.mayPull(ctx); err != nil {
 		return nil, 0, err
 	}
 	host, err := imageref.Host(host)
 	if err != nil {
-		return nil, 0, muster.InvalidField("host", "%v", err)
+		return nil, 0, model.InvalidField("host", "%v", err)
 	}
 	l, found, err := r.login(ctx, host)
 	if err != nil {
 		return nil, 0, err
 	}
 	if !found {
-		return nil, 0, muster.Errorf(muster.NotFound, "there is no login for %s: see muster image logins", host)
+		return nil, 0, model.Errorf(model.NotFound, "there is no login for %s: see muster image logins", host)
 	}
 	revision, err := r.auditLogin(ctx, host)
 	if err == nil {
@@ -89,7 +89,7 @@ func (r *Registry) LogoutRegistry(ctx context.Context, host string) (*muster.Reg
 
 // auditLogin comes before the change, so that none is made without an entry, or with a key that was revoked meanwhile.
 func (r *Registry) auditLogin(ctx context.Context, host string) (int64, error) {
-	p := muster.PrincipalOf(ctx)
+	p := model.PrincipalOf(ctx)
 	p.Target = host
-	return r.mutate(muster.WithPrincipal(ctx, p), func(View, *Writes) error { return nil })
+	return r.mutate(model.WithPrincipal(ctx, p), func(View, *Writes) error { return nil })
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -22,10 +22,10 @@ const (
 type readers struct {
 	mu  sync.Mutex
 	all int
-	of  map[muster.NodeUID]int
+	of  map[model.NodeUID]int
 }
 
-func (c *readers) enter(o *Options, uid muster.NodeUID) error {
+func (c *readers) enter(o *Options, uid model.NodeUID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	limit, most := "", 0
@@ -36,19 +36,19 @@ func (c *readers) enter(o *Options, uid muster.NodeUID) error {
 		limit, most = "logReadersPerNode", o.LogReadersPerNode
 	default:
 		if c.of == nil {
-			c.of = map[muster.NodeUID]int{}
+			c.of = map[model.NodeUID]int{}
 		}
 		c.all++
 		c.of[uid]++
 		return nil
 	}
-	e := muster.Errorf(muster.Limit,
+	e := model.Errorf(model.Limit,
 		"%d logs are being read, which is the limit %s: close some, or try again later", most, limit)
 	e.Details = map[string]any{"limit": limit}
 	return e
 }
 
-func (c *readers) leave(uid muster.NodeUID) {
+func (c *readers) leave(uid model.NodeUID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.all--
@@ -60,7 +60,7 @@ func (c *readers) leave(uid muster.NodeUID) {
 // InstanceLogs passes the console output of an instance to yield, piece by piece. Without Follow it ends at the present
 // end of the log, with Follow when the instance is terminated. The last piece has End set. UNAVAILABLE: the node cannot
 // be reached; continue later after the place of the last piece.
-func (r *Registry) InstanceLogs(ctx context.Context, in muster.InstanceLogsInput, yield func(*muster.LogPiece) error) error {
+func (r *Registry) InstanceLogs(ctx context.Context, in model.InstanceLogsInput, yield func(*model.LogPiece) error) error {
 	after, err := in.Validate()
 	if err != nil {
 		return err
@@ -69,12 +69,12 @@ func (r *Registry) InstanceLogs(ctx context.Context, in muster.InstanceLogsInput
 	if err != nil {
 		return err
 	}
-	if i == nil || i.Status == muster.Terminated {
-		return muster.Errorf(muster.NotFound,
+	if i == nil || i.Status == model.Terminated {
+		return model.Errorf(model.NotFound,
 			"there is no instance %q, or it was terminated and its log deleted: see the list of instances", in.ID)
 	}
 	if after != nil && after.Generation > i.Generation {
-		return muster.InvalidField("after",
+		return model.InvalidField("after",
 			"%s is a position in the log of a later start of %s than the last one, %d: omit it",
 			after, i.ID, i.Generation)
 	}
@@ -84,8 +84,8 @@ func (r *Registry) InstanceLogs(ctx context.Context, in muster.InstanceLogsInput
 
 // ServiceLogs does the same as InstanceLogs for the standard output and error of a service. With Follow it ends when
 // the service is removed.
-func (r *Registry) ServiceLogs(ctx context.Context, id muster.ServiceID, in muster.InstanceLogsInput, yield func(*muster.LogPiece) error) error {
-	if err := muster.CheckID("id", string(id)); err != nil {
+func (r *Registry) ServiceLogs(ctx context.Context, id model.ServiceID, in model.InstanceLogsInput, yield func(*model.LogPiece) error) error {
+	if err := model.CheckID("id", string(id)); err != nil {
 		return err
 	}
 	s, err := r.Seen(ctx).FindService(string(id))
@@ -93,7 +93,7 @@ func (r *Registry) ServiceLogs(ctx context.Context, id muster.ServiceID, in must
 		return err
 	}
 	if s == nil || s.Gone() {
-		return muster.Errorf(muster.NotFound,
+		return model.Errorf(model.NotFound,
 			"there is no service %q, or it was removed and its log deleted: see the list of services", id)
 	}
 	in.ID = s.InstanceID
@@ -105,7 +105,7 @@ func (r *Registry) ServiceLogs(ctx context.Context, id muster.ServiceID, in must
 }
 
 // readLog reads a log if the limits on open log streams permit it.
-func (r *Registry) readLog(ctx context.Context, l *logReader, after *muster.LogPlace) error {
+func (r *Registry) readLog(ctx context.Context, l *logReader, after *model.LogPlace) error {
 	i := r.View().AnyInstance(l.in.ID)
 	if i == nil {
 		return noInstance(l.in.ID)
@@ -114,7 +114,7 @@ func (r *Registry) readLog(ctx context.Context, l *logReader, after *muster.LogP
 		return err
 	}
 	defer r.readers.leave(i.NodeUID)
-	l.r, l.place, l.stop = r, muster.LogPlace{Generation: i.Generation, Offset: -1}, -1
+	l.r, l.place, l.stop = r, model.LogPlace{Generation: i.Generation, Offset: -1}, -1
 	if after != nil {
 		l.place = *after
 	}
@@ -124,14 +124,14 @@ func (r *Registry) readLog(ctx context.Context, l *logReader, after *muster.LogP
 // logReader is the state of one log stream.
 type logReader struct {
 	r       *Registry
-	in      muster.InstanceLogsInput
-	service muster.ServiceID // empty: the instance's console
-	yield   func(*muster.LogPiece) error
-	place   muster.LogPlace // the next offset to read; below 0: begin at the tail
-	stop    int64           // the offset at which a stream without Follow ends; below 0: not known yet
-	partial bool            // the last answer contained only the beginning of a character
-	whole   bool            // the log of this generation was read to its end
-	missing bool            // output of earlier generations may be missing before the next piece
+	in      model.InstanceLogsInput
+	service model.ServiceID // empty: the instance's console
+	yield   func(*model.LogPiece) error
+	place   model.LogPlace // the next offset to read; below 0: begin at the tail
+	stop    int64          // the offset at which a stream without Follow ends; below 0: not known yet
+	partial bool           // the last answer contained only the beginning of a character
+	whole   bool           // the log of this generation was read to its end
+	missing bool           // output of earlier generations may be missing before the next piece
 }
 
 // run reads until the log ends.
@@ -166,10 +166,10 @@ func (l *logReader) run(ctx context.Context) error {
 
 // source returns the instance to read from and the revision of the log's object. It returns nil when the object no
 // longer exists.
-func (l *logReader) source() (*muster.Instance, int64) {
+func (l *logReader) source() (*model.Instance, int64) {
 	v := l.r.View()
 	i := v.AnyInstance(l.in.ID)
-	if i == nil || i.Status == muster.Terminated {
+	if i == nil || i.Status == model.Terminated {
 		return nil, 0
 	}
 	if l.service == "" {
@@ -183,8 +183,8 @@ func (l *logReader) source() (*muster.Instance, int64) {
 }
 
 func (l *logReader) end() error {
-	return l.yield(&muster.LogPiece{
-		Place:      muster.LogPlace{Generation: l.place.Generation, Offset: max(l.place.Offset, 0)}.String(),
+	return l.yield(&model.LogPiece{
+		Place:      model.LogPlace{Generation: l.place.Generation, Offset: max(l.place.Offset, 0)}.String(),
 		Generation: l.place.Generation,
 		Offset:     max(l.place.Offset, 0),
 		Incomplete: l.missing,
@@ -193,8 +193,8 @@ func (l *logReader) end() error {
 }
 
 // step reads one part of the log and yields it. It returns false when there is no more data until the instance changes.
-func (l *logReader) step(ctx context.Context, i *muster.Instance) (more bool, err error) {
-	if i.NodeUID == "" && i.Status == muster.Pending {
+func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err error) {
+	if i.NodeUID == "" && i.Status == model.Pending {
 		return false, nil
 	}
 	answer, err := l.ask(ctx, i)
@@ -202,7 +202,7 @@ func (l *logReader) step(ctx context.Context, i *muster.Instance) (more bool, er
 		return false, err
 	}
 	switch {
-	case answer.Code != nil && *answer.Code == muster.NotFound, answer.Ended:
+	case answer.Code != nil && *answer.Code == model.NotFound, answer.Ended:
 		l.whole = l.whole || answer.Ended
 		if l.place.Generation >= i.Generation {
 			return false, nil
@@ -210,7 +210,7 @@ func (l *logReader) step(ctx context.Context, i *muster.Instance) (more bool, er
 		l.nextGeneration(i)
 		return true, nil
 	case answer.Code != nil:
-		return false, muster.Errorf(muster.Unavailable,
+		return false, model.Errorf(model.Unavailable,
 			"the agent on the node of %s cannot read the log: %s", i.ID, answer.Message)
 	case len(answer.Data) == 0:
 		return l.in.Follow, pause(ctx, logPause)
@@ -226,21 +226,21 @@ func (l *logReader) step(ctx context.Context, i *muster.Instance) (more bool, er
 
 // nextGeneration continues with the log of a later start. A node deletes the log of a start after the next one, so that
 // output is missing if this log was not read to its end, or if there were more starts meanwhile.
-func (l *logReader) nextGeneration(i *muster.Instance) {
+func (l *logReader) nextGeneration(i *model.Instance) {
 	next := l.place.Generation + 1
 	if !l.whole {
 		l.missing = true
 		next = i.Generation
 	}
-	l.place, l.whole = muster.LogPlace{Generation: next}, false
+	l.place, l.whole = model.LogPlace{Generation: next}, false
 }
 
 // ask requests the next part of the log from the agent.
-func (l *logReader) ask(ctx context.Context, i *muster.Instance) (*muster.AgentAnswerInput, error) {
+func (l *logReader) ask(ctx context.Context, i *model.Instance) (*model.AgentAnswerInput, error) {
 	v := l.r.View()
 	n := v.NodeByUID(i.NodeUID)
 	if n == nil || !n.Live() {
-		return nil, muster.Errorf(muster.Unavailable,
+		return nil, model.Errorf(model.Unavailable,
 			"the node of %s is no longer registered: the log is unavailable until the node returns", i.ID)
 	}
 	of := *i
@@ -249,30 +249,30 @@ func (l *logReader) ask(ctx context.Context, i *muster.Instance) (*muster.AgentA
 	if s := v.Service(l.service); s != nil {
 		process = s.ProcessID()
 	}
-	request := muster.LogRequest{Machine: machine(v, &of), Process: string(process), Offset: l.place.Offset, Tail: -1, Limit: muster.MaxLogData, Wait: l.in.Follow}
+	request := model.LogRequest{Machine: machine(v, &of), Process: string(process), Offset: l.place.Offset, Tail: -1, Limit: model.MaxLogData, Wait: l.in.Follow}
 	if l.in.Tail != nil {
 		request.Tail = *l.in.Tail
 	}
 	timed, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	answer, err := l.r.agentRequests.ask(timed, n.UID, muster.AgentRequest{Log: &request})
+	answer, err := l.r.agentRequests.ask(timed, n.UID, model.AgentRequest{Log: &request})
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case errors.Is(err, context.DeadlineExceeded):
-		return nil, muster.Errorf(muster.Unavailable,
+		return nil, model.Errorf(model.Unavailable,
 			"the agent of node %s did not answer within %s, and only the node has the log of %s: try again later",
 			n.ID, answerTime, i.ID)
 	case err != nil:
 		return nil, err
 	case answer == nil:
-		return nil, muster.Errorf(muster.Unavailable, "the agent of node %s is not connected, and only the node has the log of %s: try again when the agent is back", n.ID, i.ID)
+		return nil, model.Errorf(model.Unavailable, "the agent of node %s is not connected, and only the node has the log of %s: try again when the agent is back", n.ID, i.ID)
 	}
 	return answer, nil
 }
 
 // deliver yields an answer's data as text. It holds back an incomplete character at the end.
-func (l *logReader) deliver(ctx context.Context, answer *muster.AgentAnswerInput) error {
+func (l *logReader) deliver(ctx context.Context, answer *model.AgentAnswerInput) error {
 	data := answer.Data[:wholeRunes(answer.Data)]
 	if len(data) == 0 {
 		if !l.partial {
@@ -283,7 +283,7 @@ func (l *logReader) deliver(ctx context.Context, answer *muster.AgentAnswerInput
 		data = answer.Data // the rest of the character did not arrive
 	}
 	l.partial = false
-	piece := &muster.LogPiece{
+	piece := &model.LogPiece{
 		Text: strings.ToValidUTF8(string(data), "\uFFFD"), Generation: l.place.Generation, Offset: answer.Offset,
 		Incomplete: l.missing,
 	}

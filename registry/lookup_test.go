@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -19,8 +19,8 @@ func others(t testing.TB, w *world, entries int) {
 	var news []registry.Foreign
 	for k := range entries {
 		addr = addr.Next()
-		e := muster.Registration{
-			Cluster: "prod", Protocol: "http", Service: fmt.Sprint("s", k/10), Address: addr.String(), Port: new(80), Priority: 1 + k%10, Annotations: muster.Map{"k": "v"},
+		e := model.Registration{
+			Cluster: "prod", Protocol: "http", Service: fmt.Sprint("s", k/10), Address: addr.String(), Port: new(80), Priority: 1 + k%10, Annotations: model.Map{"k": "v"},
 		}
 		news = append(news, registry.Foreign{Subject: fmt.Sprint("subject-", k), Entry: &e, Origin: "x"})
 	}
@@ -42,7 +42,7 @@ func TestRegistrations_CostWhatTheyFind(t *testing.T) {
 		synctest.Wait()
 		before, kept := w.store.Statements(), f.keeps.Load()+f.updates.Load()
 		look := func() {
-			found, err := w.Registrations(muster.RegistrationFilter{Cluster: "prod", Protocol: "*", Service: "s3"}, false)
+			found, err := w.Registrations(model.RegistrationFilter{Cluster: "prod", Protocol: "*", Service: "s3"}, false)
 			if err != nil || len(found.Entries) != 10 {
 				t.Fatalf("found %+v, %v", found, err)
 			}
@@ -70,7 +70,7 @@ func TestWithheld_IsWhatIsNotStable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
 		s := registered(t, h, nil)
-		withheld := func(f muster.RegistrationFilter) []registry.Withheld {
+		withheld := func(f model.RegistrationFilter) []registry.Withheld {
 			t.Helper()
 			found, err := h.Withheld(f)
 			if err != nil {
@@ -78,23 +78,23 @@ func TestWithheld_IsWhatIsNotStable(t *testing.T) {
 			}
 			return found
 		}
-		h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+		h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 		wantEntries(t, h.world, "web", 1)
-		if found := withheld(muster.RegistrationFilter{}); len(found) != 0 {
+		if found := withheld(model.RegistrationFilter{}); len(found) != 0 {
 			t.Errorf("what is in the feed is withheld: %+v", found)
 		}
-		h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthBad))
+		h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthBad))
 		wantEntries(t, h.world, "web", 0)
-		if found := withheld(muster.RegistrationFilter{Service: "web"}); len(found) != 1 || found[0].Service != "web" || found[0].Health != muster.HealthBad {
+		if found := withheld(model.RegistrationFilter{Service: "web"}); len(found) != 1 || found[0].Service != "web" || found[0].Health != model.HealthBad {
 			t.Errorf("withheld are %+v", found)
 		}
-		if found := withheld(muster.RegistrationFilter{Service: "db"}); len(found) != 0 {
+		if found := withheld(model.RegistrationFilter{Service: "db"}); len(found) != 0 {
 			t.Errorf("of another service are withheld %+v", found)
 		}
 		if _, _, err := h.StopService(ctx, s.ID); err != nil {
 			t.Fatal(err)
 		}
-		if found := withheld(muster.RegistrationFilter{}); len(found) != 0 {
+		if found := withheld(model.RegistrationFilter{}); len(found) != 0 {
 			t.Errorf("of what nobody wants are withheld %+v", found)
 		}
 	})
@@ -105,7 +105,7 @@ func BenchmarkRegistrations_TenOf10000(b *testing.B) {
 	others(b, w, 10_000)
 	b.ReportAllocs()
 	for b.Loop() {
-		if found, err := w.Registrations(muster.RegistrationFilter{Service: "s3"}, false); err != nil || len(found.Entries) != 10 {
+		if found, err := w.Registrations(model.RegistrationFilter{Service: "s3"}, false); err != nil || len(found.Entries) != 10 {
 			b.Fatal(found, err)
 		}
 	}

@@ -3,14 +3,14 @@ package registry
 import (
 	"slices"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // matchNode reports whether a change is delivered to a subscription with this filter, and whether the node no longer
 // matches the filter after it.
-func matchNode(c *muster.Change, f *muster.NodeFilter) (deliver, left bool) {
-	if c.Kind != muster.KindNode {
+func matchNode(c *model.Change, f *model.NodeFilter) (deliver, left bool) {
+	if c.Kind != model.KindNode {
 		return false, false
 	}
 	now := f.Matches(c.Node) && c.Node.Live() && !c.Deleted
@@ -18,7 +18,7 @@ func matchNode(c *muster.Change, f *muster.NodeFilter) (deliver, left bool) {
 		return now, false
 	}
 	before := *c.Node
-	before.Status = muster.NodeStatus(c.PreviousStatus)
+	before.Status = model.NodeStatus(c.PreviousStatus)
 	if c.Previous != nil {
 		before.Labels, before.Role, before.Schedulable = c.Previous.Labels, c.Previous.Role, c.Previous.Schedulable
 	}
@@ -28,8 +28,8 @@ func matchNode(c *muster.Change, f *muster.NodeFilter) (deliver, left bool) {
 
 // matchInstance does the same as matchNode for instances. Only the status, labels and node of an instance can change
 // what a filter selects.
-func matchInstance(c *muster.Change, f *muster.InstanceFilter) (deliver, left bool) {
-	if c.Kind != muster.KindInstance {
+func matchInstance(c *model.Change, f *model.InstanceFilter) (deliver, left bool) {
+	if c.Kind != model.KindInstance {
 		return false, false
 	}
 	now := f.Matches(c.Instance) && !c.Deleted
@@ -37,7 +37,7 @@ func matchInstance(c *muster.Change, f *muster.InstanceFilter) (deliver, left bo
 		return now, false
 	}
 	before := *c.Instance
-	before.Status = muster.InstanceStatus(c.PreviousStatus)
+	before.Status = model.InstanceStatus(c.PreviousStatus)
 	if c.Previous != nil {
 		before.Labels, before.NodeUID = c.Previous.Labels, c.Previous.NodeUID
 	}
@@ -46,8 +46,8 @@ func matchInstance(c *muster.Change, f *muster.InstanceFilter) (deliver, left bo
 }
 
 // matchService does the same as matchNode for services. The node and the health of a service are evaluated at delivery.
-func matchService(c *muster.Change, matches func(*muster.Service) bool) (deliver, left bool) {
-	if c.Kind != muster.KindService {
+func matchService(c *model.Change, matches func(*model.Service) bool) (deliver, left bool) {
+	if c.Kind != model.KindService {
 		return false, false
 	}
 	now := matches(c.Service) && !c.Deleted
@@ -55,7 +55,7 @@ func matchService(c *muster.Change, matches func(*muster.Service) bool) (deliver
 		return now, false
 	}
 	before := *c.Service
-	before.Status = muster.ServiceStatus(c.PreviousStatus)
+	before.Status = model.ServiceStatus(c.PreviousStatus)
 	if c.Previous != nil {
 		before.Health = c.Previous.Health
 	}
@@ -63,16 +63,16 @@ func matchService(c *muster.Change, matches func(*muster.Service) bool) (deliver
 	return was, was
 }
 
-// healthScope is a resolved muster.HealthFilter.
+// healthScope is a resolved model.HealthFilter.
 type healthScope struct {
 	registry *Registry
-	kinds    []muster.ChangeKind
+	kinds    []model.ChangeKind
 	nodeID   *string
-	instance muster.InstanceID
-	service  muster.ServiceID
+	instance model.InstanceID
+	service  model.ServiceID
 }
 
-func (s Seen) health(f *muster.HealthFilter) (*healthScope, error) {
+func (s Seen) health(f *model.HealthFilter) (*healthScope, error) {
 	h := &healthScope{registry: s.r}
 	if f == nil {
 		return h, nil
@@ -101,7 +101,7 @@ func (s Seen) health(f *muster.HealthFilter) (*healthScope, error) {
 			return nil, noService(*f.ServiceID)
 		}
 		if h.instance != "" && h.instance != o.InstanceID {
-			return nil, muster.InvalidField("serviceId",
+			return nil, model.InvalidField("serviceId",
 				"the service %s is in instance %s; omit instanceId", o.ID, o.InstanceID)
 		}
 		h.service, h.instance = o.ID, o.InstanceID
@@ -111,7 +111,7 @@ func (s Seen) health(f *muster.HealthFilter) (*healthScope, error) {
 
 // node returns the uid of the filter's node, or "" when the filter has none. It is resolved at each call, because
 // another node may later join under the same name.
-func (h *healthScope) node() muster.NodeUID {
+func (h *healthScope) node() model.NodeUID {
 	uid, err := uidOf(h.registry.View(), h.nodeID)
 	if err != nil {
 		return goneNode
@@ -119,51 +119,51 @@ func (h *healthScope) node() muster.NodeUID {
 	return uid
 }
 
-func (h *healthScope) on(uid muster.NodeUID) bool {
+func (h *healthScope) on(uid model.NodeUID) bool {
 	asked := h.node()
 	return asked == "" || asked == uid
 }
 
 // hostOf returns the node of the filter's instance, or "" while the instance waits for one.
-func (h *healthScope) hostOf() muster.NodeUID {
+func (h *healthScope) hostOf() model.NodeUID {
 	if i := h.registry.View().Instance(h.instance); i != nil {
 		return i.NodeUID
 	}
 	return ""
 }
 
-func (h *healthScope) wants(k muster.ChangeKind) bool {
+func (h *healthScope) wants(k model.ChangeKind) bool {
 	return len(h.kinds) == 0 || slices.Contains(h.kinds, k)
 }
 
-func (h *healthScope) wantsNode(n *muster.Node) bool {
-	return h.wants(muster.KindNode) && h.on(n.UID) &&
+func (h *healthScope) wantsNode(n *model.Node) bool {
+	return h.wants(model.KindNode) && h.on(n.UID) &&
 		(h.instance == "" || h.hostOf() == n.UID)
 }
 
-func (h *healthScope) wantsInstance(i *muster.Instance) bool {
-	return h.wants(muster.KindInstance) && h.on(i.NodeUID) &&
+func (h *healthScope) wantsInstance(i *model.Instance) bool {
+	return h.wants(model.KindInstance) && h.on(i.NodeUID) &&
 		(h.instance == "" || h.instance == i.ID)
 }
 
-func (h *healthScope) wantsService(s *muster.Service) bool {
-	return h.wants(muster.KindService) && (h.service == "" || h.service == s.ID) &&
+func (h *healthScope) wantsService(s *model.Service) bool {
+	return h.wants(model.KindService) && (h.service == "" || h.service == s.ID) &&
 		(h.instance == "" || h.instance == s.InstanceID) &&
 		h.on(state.NodeOf(h.registry.View().AnyInstance(s.InstanceID)))
 }
 
 // wantsCluster reports whether conditions of the cluster match. A filter by node or instance excludes them.
 func (h *healthScope) wantsCluster() bool {
-	return h.wants(muster.KindCluster) && h.nodeID == nil && h.instance == ""
+	return h.wants(model.KindCluster) && h.nodeID == nil && h.instance == ""
 }
 
 // wantsApps reports whether apps match. They must be requested, because earlier clients do not know them.
 func (h *healthScope) wantsApps() bool {
-	return slices.Contains(h.kinds, muster.KindApp) && h.nodeID == nil && h.instance == ""
+	return slices.Contains(h.kinds, model.KindApp) && h.nodeID == nil && h.instance == ""
 }
 
-func (h *healthScope) match(c *muster.Change) (deliver, left bool) {
-	if c.Kind == muster.KindService {
+func (h *healthScope) match(c *model.Change) (deliver, left bool) {
+	if c.Kind == model.KindService {
 		turned := c.Previous == nil || c.Previous.Health != c.Service.Health || c.Deleted
 		return turned && h.wantsService(c.Service), c.Deleted || c.Service.Gone()
 	}
@@ -171,13 +171,13 @@ func (h *healthScope) match(c *muster.Change) (deliver, left bool) {
 		return false, false
 	}
 	switch c.Kind {
-	case muster.KindNode:
+	case model.KindNode:
 		return h.wantsNode(c.Node), !c.Node.Live()
-	case muster.KindInstance:
+	case model.KindInstance:
 		return h.wantsInstance(c.Instance), c.Deleted
-	case muster.KindCluster:
+	case model.KindCluster:
 		return h.wantsCluster(), false
-	case muster.KindApp:
+	case model.KindApp:
 		return h.wantsApps(), c.Deleted
 	}
 	return false, false
@@ -186,7 +186,7 @@ func (h *healthScope) match(c *muster.Change) (deliver, left bool) {
 func (h *healthScope) present(v View) []state.Walk {
 	return []state.Walk{
 		v.WalkConditions(h.wantsCluster()), v.WalkNodes(h.wantsNode), v.WalkInstances(h.wantsInstance),
-		v.WalkServices(func(s *muster.Service) bool { return !s.Gone() && h.wantsService(s) }),
-		v.WalkApps(func(*muster.App) bool { return h.wantsApps() }),
+		v.WalkServices(func(s *model.Service) bool { return !s.Gone() && h.wantsService(s) }),
+		v.WalkApps(func(*model.App) bool { return h.wantsApps() }),
 	}
 }

@@ -1,26 +1,26 @@
 package registry
 
 import (
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // miss updates an instance that is absent from its node's report, although the node must have it.
-func (r *Registry) miss(v View, w *Writes, i *muster.Instance) {
+func (r *Registry) miss(v View, w *Writes, i *model.Instance) {
 	next := i.Clone()
 	switch i.Status {
-	case muster.Terminating:
+	case model.Terminating:
 		r.terminated(next, "its node confirmed that it is gone")
 		next.Lease = 0
-	case muster.Unknown:
+	case model.Unknown:
 		r.terminated(next, "its node no longer has it")
-	case muster.Stopping:
+	case model.Stopping:
 		now := state.Stamp(r.opts.Now())
-		next.Status, next.StatusReason, next.EndedAt = muster.Stopped, missingReason(v, i), &now
+		next.Status, next.StatusReason, next.EndedAt = model.Stopped, missingReason(v, i), &now
 		next.Reserved, next.PID, next.DrainUntil = false, nil, nil
-	case muster.Provisioning, muster.Running, muster.Lost:
+	case model.Provisioning, model.Running, model.Lost:
 		now := state.Stamp(r.opts.Now())
-		next.Status, next.StatusReason, next.EndedAt = muster.Failed, missingReason(v, i), &now
+		next.Status, next.StatusReason, next.EndedAt = model.Failed, missingReason(v, i), &now
 		next.Reserved, next.PID, next.DrainUntil = false, nil, nil
 	default:
 		return
@@ -29,17 +29,17 @@ func (r *Registry) miss(v View, w *Writes, i *muster.Instance) {
 }
 
 // ran reports whether an instance was running when its node was last heard of.
-func ran(i *muster.Instance) bool {
-	if i.Status == muster.Lost {
-		return i.StartedAt != nil && i.Desired == muster.WantRunning
+func ran(i *model.Instance) bool {
+	if i.Status == model.Lost {
+		return i.StartedAt != nil && i.Desired == model.WantRunning
 	}
-	return i.Status == muster.Running
+	return i.Status == model.Running
 }
 
 // missingReason returns why an instance that its node does not have has ended. Only an instance that has run is known
 // to have been there.
-func missingReason(v View, i *muster.Instance) string {
-	if i.StartedAt != nil || i.Status == muster.Running || i.Status == muster.Lost {
+func missingReason(v View, i *model.Instance) string {
+	if i.StartedAt != nil || i.Status == model.Running || i.Status == model.Lost {
 		return "its node no longer has it"
 	}
 	if former := v.Meta().Lineage.Former; len(former) > 0 && i.DesiredRevision <= former[len(former)-1].Revision {

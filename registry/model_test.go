@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -19,7 +19,7 @@ import (
 // tagged `json:"-"`. node: lastSeen. instance: env (its names are there), output.
 
 // replay folds the change log from nothing up to a revision into the JSON of every object.
-func replay(t rapid.TB, w *world, until int64) (objects map[string]string, changes []*muster.Change) {
+func replay(t rapid.TB, w *world, until int64) (objects map[string]string, changes []*model.Change) {
 	t.Helper()
 	objects = map[string]string{}
 	for after := int64(0); ; {
@@ -27,7 +27,7 @@ func replay(t rapid.TB, w *world, until int64) (objects map[string]string, chang
 		if err != nil {
 			t.Fatal(err)
 		}
-		if page = slices.DeleteFunc(page, func(c *muster.Change) bool { return c.Revision > until }); len(page) == 0 {
+		if page = slices.DeleteFunc(page, func(c *model.Change) bool { return c.Revision > until }); len(page) == 0 {
 			return objects, changes
 		}
 		for _, c := range page {
@@ -74,14 +74,14 @@ func checkLog(t rapid.TB, w *world) {
 	if diff := cmp.Diff(present(t, v), objects); diff != "" {
 		t.Fatalf("the log replayed is not the present (-present +replayed):\n%s", diff)
 	}
-	last := map[string]*muster.Change{}
+	last := map[string]*model.Change{}
 	for k, c := range changes {
 		if k > 0 && c.At.Before(changes[k-1].At) {
 			t.Fatalf("time goes back at revision %d", c.Revision)
 		}
 		before := last[c.ObjectID]
 		if before != nil && before.Deleted {
-			before = &muster.Change{} // an entry may be there again
+			before = &model.Change{} // an entry may be there again
 		}
 		if before != nil && (c.PreviousRevision != before.Revision || c.PreviousStatus != before.Status) {
 			t.Fatalf("revision %d of %s follows %d %s, but the one before is %d %s",
@@ -89,14 +89,14 @@ func checkLog(t rapid.TB, w *world) {
 		}
 		legal := c.Deleted
 		switch c.Kind {
-		case muster.KindNode:
-			legal = legal || muster.NodeStatus(c.PreviousStatus).MayBecome(muster.NodeStatus(c.Status))
-		case muster.KindRegistration:
+		case model.KindNode:
+			legal = legal || model.NodeStatus(c.PreviousStatus).MayBecome(model.NodeStatus(c.Status))
+		case model.KindRegistration:
 			legal = true
-		case muster.KindService:
-			legal = legal || muster.ServiceStatus(c.PreviousStatus).MayBecome(muster.ServiceStatus(c.Status))
+		case model.KindService:
+			legal = legal || model.ServiceStatus(c.PreviousStatus).MayBecome(model.ServiceStatus(c.Status))
 		default:
-			legal = legal || muster.InstanceStatus(c.PreviousStatus).MayBecome(muster.InstanceStatus(c.Status))
+			legal = legal || model.InstanceStatus(c.PreviousStatus).MayBecome(model.InstanceStatus(c.Status))
 		}
 		if !legal {
 			t.Fatalf("revision %d of %s went from %q to %q", c.Revision, c.ObjectID, c.PreviousStatus, c.Status)
@@ -110,16 +110,16 @@ func checkLog(t rapid.TB, w *world) {
 func checkCapacity(t rapid.TB, w *world) {
 	t.Helper()
 	v := w.View()
-	addresses := map[string]muster.InstanceID{}
+	addresses := map[string]model.InstanceID{}
 	for n := range v.LiveNodes() {
-		var held muster.Capacity
+		var held model.Capacity
 		for i := range v.InstancesOn(n.UID) {
 			if i.Reserved {
 				held.CPUPercent += i.CPULimit
 				held.MemoryMB += i.MemLimitMB
 				held.Instances++
 			}
-			if i.Status == muster.Terminated || i.Addr == "" {
+			if i.Status == model.Terminated || i.Addr == "" {
 				continue
 			}
 			if other, taken := addresses[i.Addr]; taken {
@@ -139,12 +139,12 @@ func checkCapacity(t rapid.TB, w *world) {
 // fleet drives a registry with random steps, as people and agents would.
 type fleet struct {
 	*world
-	nodes    []*muster.Node
+	nodes    []*model.Node
 	sequence int64
 }
 
-func (f *fleet) anyInstance(t *rapid.T) muster.InstanceID {
-	all := []muster.InstanceID{"i-99999"}
+func (f *fleet) anyInstance(t *rapid.T) model.InstanceID {
+	all := []model.InstanceID{"i-99999"}
 	for i := range f.View().Instances() {
 		all = append(all, i.ID)
 	}
@@ -155,50 +155,50 @@ func (f *fleet) step(t *rapid.T) {
 	node := rapid.SampledFrom(f.nodes).Draw(t, "node")
 	switch rapid.SampledFrom([]string{"launch", "launch", "launch", "report", "report", "report", "start", "stop", "restart", "terminate", "cordon", "uncordon", "register", "remove"}).Draw(t, "step") {
 	case "launch":
-		in := launch(rapid.SampledFrom(muster.InstanceTypes()).Draw(t, "type").Type)
+		in := launch(rapid.SampledFrom(model.InstanceTypes()).Draw(t, "type").Type)
 		in.Queue = rapid.Bool().Draw(t, "queue")
-		in.Labels = muster.Map{"k": rapid.SampledFrom([]string{"a", "b"}).Draw(t, "label")}
+		in.Labels = model.Map{"k": rapid.SampledFrom([]string{"a", "b"}).Draw(t, "label")}
 		_, _, err := f.LaunchInstance(ctx, in)
-		f.expect(t, err, muster.NoCapacity, muster.Limit, muster.Invalid)
+		f.expect(t, err, model.NoCapacity, model.Limit, model.Invalid)
 	case "report":
 		f.report(t, node)
 	case "start":
 		_, _, err := f.StartInstance(ctx, f.anyInstance(t))
-		f.expect(t, err, muster.NotFound, muster.Conflict, muster.NoCapacity)
+		f.expect(t, err, model.NotFound, model.Conflict, model.NoCapacity)
 	case "stop":
 		_, _, err := f.StopInstance(ctx, f.anyInstance(t))
-		f.expect(t, err, muster.NotFound, muster.Conflict)
+		f.expect(t, err, model.NotFound, model.Conflict)
 	case "restart":
 		_, _, err := f.RestartInstance(ctx, f.anyInstance(t))
-		f.expect(t, err, muster.NotFound, muster.Conflict, muster.NoCapacity)
+		f.expect(t, err, model.NotFound, model.Conflict, model.NoCapacity)
 	case "terminate":
 		_, _, err := f.TerminateInstance(ctx, f.anyInstance(t))
-		f.expect(t, err, muster.NotFound)
+		f.expect(t, err, model.NotFound)
 	case "cordon":
 		_, _, err := f.CordonNode(ctx, string(node.UID), "")
-		f.expect(t, err, muster.NotFound)
+		f.expect(t, err, model.NotFound)
 	case "uncordon":
 		_, _, err := f.UncordonNode(ctx, string(node.UID))
-		f.expect(t, err, muster.NotFound)
+		f.expect(t, err, model.NotFound)
 	case "register":
 		in := nodeInput(string(node.ID), node.CPUCount, node.MemoryMB)
 		in.UID, in.Incarnation = &node.UID, node.Incarnation+1
 		out, err := f.RegisterNode(ctx, in)
-		f.expect(t, err, muster.Forbidden, muster.AlreadyExists)
+		f.expect(t, err, model.Forbidden, model.AlreadyExists)
 		if err == nil {
 			*node = *out.Node
 		}
 	case "remove":
 		if rapid.IntRange(0, 9).Draw(t, "really") == 0 {
 			_, _, err := f.RemoveNode(ctx, string(node.UID))
-			f.expect(t, err, muster.NotFound)
+			f.expect(t, err, model.NotFound)
 		}
 	}
 }
 
-func (f *fleet) expect(t *rapid.T, err error, codes ...muster.Code) {
+func (f *fleet) expect(t *rapid.T, err error, codes ...model.Code) {
 	for _, code := range append(codes, "") {
-		if muster.CodeOf(err) == code {
+		if model.CodeOf(err) == code {
 			return
 		}
 	}
@@ -207,9 +207,9 @@ func (f *fleet) expect(t *rapid.T, err error, codes ...muster.Code) {
 
 // report reports a random part of what is on a node, in random statuses, true
 // to its agent's word that what it leaves out is gone.
-func (f *fleet) report(t *rapid.T, n *muster.Node) {
+func (f *fleet) report(t *rapid.T, n *model.Node) {
 	f.sequence++
-	in := muster.ReportInstancesInput{
+	in := model.ReportInstancesInput{
 		UID: n.UID, Incarnation: n.Incarnation, Sequence: f.sequence, Epoch: f.ServerInfo().Epoch,
 		AppliedRevision: rapid.Int64Range(0, f.DesiredRevision(n)).Draw(t, "applied"),
 	}
@@ -217,16 +217,16 @@ func (f *fleet) report(t *rapid.T, n *muster.Node) {
 		if rapid.IntRange(0, 3).Draw(t, "absent") == 0 {
 			continue
 		}
-		status := rapid.SampledFrom(muster.InstanceStatuses()).Draw(t, "status")
-		if i.Status == muster.Lost && status != muster.Stopped && status != muster.Failed {
+		status := rapid.SampledFrom(model.InstanceStatuses()).Draw(t, "status")
+		if i.Status == model.Lost && status != model.Stopped && status != model.Failed {
 			continue // what was lost and lives on is a fact, not a promise: it may not fit
 		}
-		in.Instances = append(in.Instances, muster.InstanceReportInput{
+		in.Instances = append(in.Instances, model.InstanceReportInput{
 			Machine: i.Machine, Epoch: in.Epoch, ID: i.ID, Generation: i.Generation - rapid.Int64Range(0, 1).Draw(t, "old"), Status: status,
 		})
 	}
 	_, _, err := f.ReportInstances(ctx, in)
-	f.expect(t, err, muster.UnknownNode, muster.Superseded)
+	f.expect(t, err, model.UnknownNode, model.Superseded)
 }
 
 func TestRegistry_Model(t *testing.T) {
@@ -243,7 +243,7 @@ func TestRegistry_Model(t *testing.T) {
 		}
 		checkLog(rt, w)
 		keep := rapid.IntRange(1, 20).Draw(rt, "keep")
-		if _, _, err := w.store.Compact(context.Background(), muster.Retention{Keep: keep, BatchRows: 3}); err != nil {
+		if _, _, err := w.store.Compact(context.Background(), model.Retention{Keep: keep, BatchRows: 3}); err != nil {
 			rt.Fatal(err)
 		}
 		v := w.View()
@@ -262,10 +262,10 @@ func TestLaunchInstance_ConcurrentLaunchesNeverOvercommit(t *testing.T) {
 			w.join(t, fmt.Sprintf("n%d", k), rapid.IntRange(1, 4).Draw(rt, "cpus"), rapid.IntRange(128, 2200).Draw(rt, "memory"))
 		}
 		var wait sync.WaitGroup
-		types := rapid.SliceOfN(rapid.SampledFrom([]muster.InstanceType{muster.Nano, muster.Micro, muster.Small, muster.Medium}), 8, 32).Draw(rt, "types")
+		types := rapid.SliceOfN(rapid.SampledFrom([]model.InstanceType{model.Nano, model.Micro, model.Small, model.Medium}), 8, 32).Draw(rt, "types")
 		for _, size := range types {
 			wait.Go(func() {
-				if _, _, err := w.LaunchInstance(ctx, launch(size)); err != nil && muster.CodeOf(err) != muster.NoCapacity {
+				if _, _, err := w.LaunchInstance(ctx, launch(size)); err != nil && model.CodeOf(err) != model.NoCapacity {
 					t.Errorf("launch: %v", err)
 				}
 			})

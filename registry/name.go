@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/model"
 )
 
 // FindInstance returns the instance with an id or name, or nil when there is none. CONFLICT: several have the name.
-func (s Seen) FindInstance(idOrName string) (*muster.Instance, error) {
+func (s Seen) FindInstance(idOrName string) (*model.Instance, error) {
 	v := s.view()
-	id, err := instanceID(v, muster.InstanceID(idOrName))
+	id, err := instanceID(v, model.InstanceID(idOrName))
 	if err != nil {
 		return nil, err
 	}
@@ -19,9 +19,9 @@ func (s Seen) FindInstance(idOrName string) (*muster.Instance, error) {
 }
 
 // FindService returns the service with an id or name, or nil when there is none. CONFLICT: several have the name.
-func (s Seen) FindService(idOrName string) (*muster.Service, error) {
+func (s Seen) FindService(idOrName string) (*model.Service, error) {
 	v := s.view()
-	id, err := serviceID(v, muster.ServiceID(idOrName))
+	id, err := serviceID(v, model.ServiceID(idOrName))
 	if err != nil {
 		return nil, err
 	}
@@ -30,29 +30,29 @@ func (s Seen) FindService(idOrName string) (*muster.Service, error) {
 
 // instanceID resolves an id or name within the view's scope. It returns unknown text unchanged, so that callers treat
 // it like an unknown id. CONFLICT: several instances have the name.
-func instanceID(v View, given muster.InstanceID) (muster.InstanceID, error) {
+func instanceID(v View, given model.InstanceID) (model.InstanceID, error) {
 	if v.Instance(given) != nil {
 		return given, nil
 	}
 	var choice naming.Choice
 	instanceCandidates(&choice, v, string(given))
 	id, err := choice.ID(string(given))
-	return muster.InstanceID(id), err
+	return model.InstanceID(id), err
 }
 
 // serviceID does the same as instanceID for services.
-func serviceID(v View, given muster.ServiceID) (muster.ServiceID, error) {
+func serviceID(v View, given model.ServiceID) (model.ServiceID, error) {
 	if v.Service(given) != nil {
 		return given, nil
 	}
 	var choice naming.Choice
 	serviceCandidates(&choice, v, string(given))
 	id, err := choice.ID(string(given))
-	return muster.ServiceID(id), err
+	return model.ServiceID(id), err
 }
 
 // keyID does the same as instanceID for access keys.
-func (r *Registry) keyID(v View, given muster.KeyID) (muster.KeyID, error) {
+func (r *Registry) keyID(v View, given model.KeyID) (model.KeyID, error) {
 	if v.Key(given) != nil {
 		return given, nil
 	}
@@ -60,12 +60,12 @@ func (r *Registry) keyID(v View, given muster.KeyID) (muster.KeyID, error) {
 	for k := range v.KeysNamed(string(given)) {
 		status := r.KeyStatus(k)
 		detail := string(k.Role) + ", " + string(status)
-		if !choice.Add(naming.Candidate{ID: string(k.ID), Detail: detail, Ending: status != muster.KeyActive}) {
+		if !choice.Add(naming.Candidate{ID: string(k.ID), Detail: detail, Ending: status != model.KeyActive}) {
 			break
 		}
 	}
 	id, err := choice.ID(string(given))
-	return muster.KeyID(id), err
+	return model.KeyID(id), err
 }
 
 // loggedID returns the id under which the change log has an object. Text in the form of an id is never a name here,
@@ -80,7 +80,7 @@ func loggedID(v View, given string) (string, error) {
 	if id, err := choice.ID(given); id != given {
 		return id, err
 	}
-	if a := findApp(v, muster.AppID(given)); a != nil {
+	if a := findApp(v, model.AppID(given)); a != nil {
 		return string(a.ID), nil
 	}
 	return changed(v, given), nil
@@ -88,10 +88,10 @@ func loggedID(v View, given string) (string, error) {
 
 func instanceCandidates(choice *naming.Choice, v View, name string) {
 	for i := range v.InstancesNamed(name) {
-		if i.Status == muster.Terminated {
+		if i.Status == model.Terminated {
 			continue
 		}
-		var node muster.NodeID
+		var node model.NodeID
 		if n := v.NodeByUID(i.NodeUID); n != nil {
 			node = n.ID
 		}
@@ -112,7 +112,7 @@ func serviceCandidates(choice *naming.Choice, v View, name string) {
 }
 
 // withInstanceID returns a filter in which the name of an instance is replaced by its id.
-func withInstanceID(v View, f *muster.ServiceFilter) (*muster.ServiceFilter, error) {
+func withInstanceID(v View, f *model.ServiceFilter) (*model.ServiceFilter, error) {
 	if f == nil || f.InstanceID == nil {
 		return f, nil
 	}
@@ -128,9 +128,9 @@ func (r *Registry) targetIDs(name string) ([]string, error) {
 	if v.LiveNode(name) != nil || naming.IsInstanceID(name) || naming.IsServiceID(name) || naming.IsKeyID(name) {
 		return nil, nil
 	}
-	service, serviceErr := serviceID(v, muster.ServiceID(name))
-	instance, instanceErr := instanceID(v, muster.InstanceID(name))
-	key, keyErr := r.keyID(v, muster.KeyID(name))
+	service, serviceErr := serviceID(v, model.ServiceID(name))
+	instance, instanceErr := instanceID(v, model.InstanceID(name))
+	key, keyErr := r.keyID(v, model.KeyID(name))
 	if err := cmp.Or(serviceErr, instanceErr, keyErr); err != nil {
 		return nil, err
 	}
@@ -139,11 +139,11 @@ func (r *Registry) targetIDs(name string) ([]string, error) {
 }
 
 // withKeyID returns a filter in which the name of an access key is replaced by its id.
-func (r *Registry) withKeyID(f *muster.AuditFilter) (*muster.AuditFilter, error) {
+func (r *Registry) withKeyID(f *model.AuditFilter) (*model.AuditFilter, error) {
 	if f == nil || f.Key == nil || naming.IsKeyID(*f.Key) {
 		return f, nil
 	}
-	id, err := r.keyID(r.View(), muster.KeyID(*f.Key))
+	id, err := r.keyID(r.View(), model.KeyID(*f.Key))
 	resolved := *f
 	resolved.Key = new(string(id))
 	return &resolved, err

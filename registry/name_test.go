@@ -6,21 +6,21 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
-func (w *world) launchNamed(t *testing.T, name string) muster.InstanceID {
+func (w *world) launchNamed(t *testing.T, name string) model.InstanceID {
 	t.Helper()
-	in := launch(muster.Nano)
+	in := launch(model.Nano)
 	in.Name = name
 	return w.launch(t, in).ID
 }
 
-func (w *world) deployInto(t *testing.T, instance muster.InstanceID, requestID string) muster.ServiceID {
+func (w *world) deployInto(t *testing.T, instance model.InstanceID, requestID string) model.ServiceID {
 	t.Helper()
 	s, _, err := w.DeployService(ctx,
-		muster.DeployServiceInput{InstanceID: &instance, Name: "app", Command: []string{"x"}, RequestID: requestID})
+		model.DeployServiceInput{InstanceID: &instance, Name: "app", Command: []string{"x"}, RequestID: requestID})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestNames_ARemovingServiceDoesNotBlockItsName(t *testing.T) {
 	w.launchNamed(t, "box")
 	old := w.deployInto(t, "box", "")
 	for range 2 {
-		if s, _, err := w.RemoveService(ctx, "app"); err != nil || s.ID != old || s.Status != muster.ServiceRemoving {
+		if s, _, err := w.RemoveService(ctx, "app"); err != nil || s.ID != old || s.Status != model.ServiceRemoving {
 			t.Fatalf("removed %+v, %v", s, err)
 		}
 	}
@@ -88,13 +88,13 @@ func TestNames_CostDoesNotGrowWithTheCluster(t *testing.T) {
 			synctest.Wait()
 			seen, before := w.Seen(ctx), rows.Load()
 			_, err := seen.FindService("web")
-			if wantCode(t, err, muster.Conflict); !strings.Contains(err.Error(), " and more:") {
+			if wantCode(t, err, model.Conflict); !strings.Contains(err.Error(), " and more:") {
 				t.Error(err)
 			}
 			_, _ = seen.FindService("other")
 			_, _ = seen.FindInstance("other")
-			_, _ = seen.Services(&muster.ServiceFilter{Name: new("other")}, muster.PageInput{})
-			_, _ = seen.Instances(&muster.InstanceFilter{Name: new("other")}, muster.PageInput{})
+			_, _ = seen.Services(&model.ServiceFilter{Name: new("other")}, model.PageInput{})
+			_, _ = seen.Instances(&model.InstanceFilter{Name: new("other")}, model.PageInput{})
 			n = rows.Load() - before
 		})
 		return n

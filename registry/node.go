@@ -5,15 +5,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Node returns the node of that id or uid, or nil when there is none.
-func (s Seen) Node(id string) *muster.Node { return s.view().LiveNode(id) }
+func (s Seen) Node(id string) *model.Node { return s.view().LiveNode(id) }
 
 // Nodes returns a page of the nodes in order of their id.
-func (s Seen) Nodes(f *muster.NodeFilter, page muster.PageInput) (*muster.NodeConnection, error) {
+func (s Seen) Nodes(f *model.NodeFilter, page model.PageInput) (*model.NodeConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -23,26 +23,26 @@ func (s Seen) Nodes(f *muster.NodeFilter, page muster.PageInput) (*muster.NodeCo
 		return nil, err
 	}
 	v := s.view()
-	matches := func(n *muster.Node) bool { return n.Live() && v.Scope.SeesNode(n) && f.Matches(n) }
-	nodes, info := take(state.Where(v.NodesFrom(muster.NodeID(after)), func(n *muster.Node) bool { return string(n.ID) != after && matches(n) }), limit, after,
-		func(n *muster.Node) string { return nodeEdge + string(n.ID) })
-	c := &muster.NodeConnection{Edges: make([]*muster.NodeEdge, 0, len(nodes)), PageInfo: info, Count: func() int { return count(state.Where(v.Nodes(), matches)) }}
+	matches := func(n *model.Node) bool { return n.Live() && v.Scope.SeesNode(n) && f.Matches(n) }
+	nodes, info := take(state.Where(v.NodesFrom(model.NodeID(after)), func(n *model.Node) bool { return string(n.ID) != after && matches(n) }), limit, after,
+		func(n *model.Node) string { return nodeEdge + string(n.ID) })
+	c := &model.NodeConnection{Edges: make([]*model.NodeEdge, 0, len(nodes)), PageInfo: info, Count: func() int { return count(state.Where(v.Nodes(), matches)) }}
 	for _, n := range nodes {
-		c.Edges = append(c.Edges, &muster.NodeEdge{Cursor: edge(nodeEdge + string(n.ID)), Node: n})
+		c.Edges = append(c.Edges, &model.NodeEdge{Cursor: edge(nodeEdge + string(n.ID)), Node: n})
 	}
 	return c, nil
 }
 
 // Allocated returns the capacity that a node's instances have reserved.
-func (r *Registry) Allocated(n *muster.Node) *muster.Capacity {
+func (r *Registry) Allocated(n *model.Node) *model.Capacity {
 	held := r.View().Allocation(n.UID).Held
 	return &held
 }
 
 // Free returns the capacity that a node has left for new instances, with over-commitment.
-func (r *Registry) Free(n *muster.Node) *muster.Capacity {
+func (r *Registry) Free(n *model.Node) *model.Capacity {
 	u, total := r.View().Allocation(n.UID), r.opts.Scheduler.Total(n)
-	return &muster.Capacity{
+	return &model.Capacity{
 		CPUPercent: max(total.CPUPercent-u.Held.CPUPercent, 0),
 		MemoryMB:   max(total.MemoryMB-u.Held.MemoryMB, 0),
 		Instances:  max(addressesPerNode-u.Addresses, 0),
@@ -50,13 +50,13 @@ func (r *Registry) Free(n *muster.Node) *muster.Capacity {
 }
 
 // DesiredRevision returns the revision of the last change to the node's assignments.
-func (r *Registry) DesiredRevision(n *muster.Node) int64 {
+func (r *Registry) DesiredRevision(n *model.Node) int64 {
 	return r.View().Allocation(n.UID).DesiredRevision
 }
 
 // Assignments returns everything that a node should run. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it
 // must stop.
-func (r *Registry) Assignments(ctx context.Context, uid muster.NodeUID, incarnation int64) (*muster.Assignments, error) {
+func (r *Registry) Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
 	v := r.View()
 	n, err := r.speaker(ctx, v, uid, incarnation)
 	if err != nil {
@@ -64,7 +64,7 @@ func (r *Registry) Assignments(ctx context.Context, uid muster.NodeUID, incarnat
 	}
 	if r.beats.owesReport(uid) {
 		// After a restore from a backup, the node may have machines whose names now belong to other instances.
-		return nil, muster.Errorf(muster.UnknownNode,
+		return nil, model.Errorf(model.UnknownNode,
 			"node %s has not reported its instances since the server started: register the node again", n.ID)
 	}
 	r.grants.stamp(uid)
@@ -73,14 +73,14 @@ func (r *Registry) Assignments(ctx context.Context, uid muster.NodeUID, incarnat
 		return nil, err
 	}
 	desired := v.Allocation(uid).DesiredRevision
-	a := &muster.Assignments{Epoch: v.Meta().Lineage.Label(desired), DesiredRevision: desired, Subnet: n.Subnet, Instances: []*muster.Assignment{}, RemoveVolumes: append([]string{}, n.RemovingVolumes...)}
+	a := &model.Assignments{Epoch: v.Meta().Lineage.Label(desired), DesiredRevision: desired, Subnet: n.Subnet, Instances: []*model.Assignment{}, RemoveVolumes: append([]string{}, n.RemovingVolumes...)}
 	a.VolumeTasks = r.volumeTasks(v, uid)
 	now := r.opts.Now()
 	for i := range v.InstancesOn(uid) {
 		// The services of an UNKNOWN instance continue until an operator adopts or terminates the instance.
-		if i.Status != muster.Terminated && (i.Status != muster.Unknown || len(v.ServicesOf(i.ID)) > 0) {
+		if i.Status != model.Terminated && (i.Status != model.Unknown || len(v.ServicesOf(i.ID)) > 0) {
 			wanted := assignment(v, i, now)
-			wanted.Ended = wanted.Ended || i.Desired == muster.WantRunning && mustNotStart(v, n, i)
+			wanted.Ended = wanted.Ended || i.Desired == model.WantRunning && mustNotStart(v, n, i)
 			a.Instances = append(a.Instances, wanted)
 		}
 	}
@@ -88,7 +88,7 @@ func (r *Registry) Assignments(ctx context.Context, uid muster.NodeUID, incarnat
 	return a, nil
 }
 
-func assignment(v View, i *muster.Instance, now time.Time) *muster.Assignment {
+func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 	longest := time.Duration(0)
 	services := v.ServicesOf(i.ID)
 	for _, s := range services {
@@ -98,21 +98,21 @@ func assignment(v View, i *muster.Instance, now time.Time) *muster.Assignment {
 	if i.Isolated {
 		addr = ""
 	}
-	return &muster.Assignment{
+	return &model.Assignment{
 		ID: i.ID, Generation: i.Generation, Machine: i.Machine, Desired: i.Desired,
-		Ended: i.Desired == muster.WantRunning &&
-			(i.Status == muster.Stopped || i.Status == muster.Failed || i.Status == muster.Unknown),
+		Ended: i.Desired == model.WantRunning &&
+			(i.Status == model.Stopped || i.Status == model.Failed || i.Status == model.Unknown),
 		Name: i.Name, BaseImage: i.BaseImage, ImageDigest: i.ImageDigest, Command: i.Command, Env: i.Env,
 		CPULimit: i.CPULimit, MemLimitMB: i.MemLimitMB, Addr: addr, Volumes: i.Volumes, DiskLimitMB: i.DiskLimitMB,
 		Entrypoint: i.Entrypoint, Capabilities: i.AddedCapabilities, Lease: i.Lease,
-		Idle:  slices.ContainsFunc(services, func(s *muster.Service) bool { return s.OwnsInstance }),
+		Idle:  slices.ContainsFunc(services, func(s *model.Service) bool { return s.OwnsInstance }),
 		Drain: left(i.DrainUntil, longest, now), Services: serviceAssignments(v, services, now),
 	}
 }
 
 // CordonNode excludes a node from the placement of new instances.
-func (r *Registry) CordonNode(ctx context.Context, id, reason string) (*muster.Node, int64, error) {
-	if err := muster.CheckText("reason", reason, muster.MaxReasonBytes); err != nil {
+func (r *Registry) CordonNode(ctx context.Context, id, reason string) (*model.Node, int64, error) {
+	if err := model.CheckText("reason", reason, model.MaxReasonBytes); err != nil {
 		return nil, 0, err
 	}
 	if reason == "" {
@@ -122,12 +122,12 @@ func (r *Registry) CordonNode(ctx context.Context, id, reason string) (*muster.N
 }
 
 // UncordonNode permits new instances on a node again. It cancels a drain.
-func (r *Registry) UncordonNode(ctx context.Context, id string) (*muster.Node, int64, error) {
+func (r *Registry) UncordonNode(ctx context.Context, id string) (*model.Node, int64, error) {
 	return r.setSchedulable(ctx, id, true, "uncordoned")
 }
 
-func (r *Registry) setSchedulable(ctx context.Context, id string, schedulable bool, reason string) (*muster.Node, int64, error) {
-	return r.changeNode(ctx, id, func(_ View, w *Writes, n *muster.Node) (*muster.Node, error) {
+func (r *Registry) setSchedulable(ctx context.Context, id string, schedulable bool, reason string) (*model.Node, int64, error) {
+	return r.changeNode(ctx, id, func(_ View, w *Writes, n *model.Node) (*model.Node, error) {
 		if n.Schedulable == schedulable && (n.Drain == nil || !schedulable) {
 			return n, nil
 		}
@@ -142,9 +142,9 @@ func (r *Registry) setSchedulable(ctx context.Context, id string, schedulable bo
 }
 
 // RemoveNode removes a node from the registry. Its instances become LOST, and its uid can never register again.
-func (r *Registry) RemoveNode(ctx context.Context, id string) (*muster.Node, int64, error) {
-	return r.changeNode(ctx, id, func(v View, w *Writes, n *muster.Node) (*muster.Node, error) {
-		return r.takeOut(v, w, n, muster.Removed, "removed by "+muster.PrincipalOf(ctx).Name), nil
+func (r *Registry) RemoveNode(ctx context.Context, id string) (*model.Node, int64, error) {
+	return r.changeNode(ctx, id, func(v View, w *Writes, n *model.Node) (*model.Node, error) {
+		return r.takeOut(v, w, n, model.Removed, "removed by "+model.PrincipalOf(ctx).Name), nil
 	})
 }
 
@@ -155,16 +155,16 @@ func (r *Registry) RemoveNode(ctx context.Context, id string) (*muster.Node, int
 // id is the node's uid, or its id if no other node that is not forgotten has the same. The returned node is nil if the
 // machine joined but has no record as a node, so that only its keys were revoked. CONFLICT: the node still sends
 // heartbeats, or the server has not run long enough to know.
-func (r *Registry) ForgetNode(ctx context.Context, id string) (*muster.Node, int64, error) {
-	if err := muster.CheckID("id", id); err != nil {
+func (r *Registry) ForgetNode(ctx context.Context, id string) (*model.Node, int64, error) {
+	if err := model.CheckID("id", id); err != nil {
 		return nil, 0, err
 	}
-	var out *muster.Node
+	var out *model.Node
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
-		reason := "forgotten by " + muster.PrincipalOf(ctx).Name
+		reason := "forgotten by " + model.PrincipalOf(ctx).Name
 		n, err := r.forgettable(v, id)
-		if muster.CodeOf(err) == muster.NotFound && r.forgetAwaited(v, w, id, reason) {
+		if model.CodeOf(err) == model.NotFound && r.forgetAwaited(v, w, id, reason) {
 			out = nil
 			return nil
 		}
@@ -172,14 +172,14 @@ func (r *Registry) ForgetNode(ctx context.Context, id string) (*muster.Node, int
 			return err
 		}
 		out = n.Clone()
-		if n.Status == muster.Healthy { // its agent has stopped or died; the server cannot tell which
-			out.Status, out.StatusReason = muster.Unhealthy, r.whySilent(n.UID)
+		if n.Status == model.Healthy { // its agent has stopped or died; the server cannot tell which
+			out.Status, out.StatusReason = model.Unhealthy, r.whySilent(n.UID)
 			w.Node(out.Clone(), out.StatusReason)
 		}
-		out.Status, out.StatusReason, out.Forgotten = muster.Pruned, reason, true
+		out.Status, out.StatusReason, out.Forgotten = model.Pruned, reason, true
 		w.Node(out, reason)
 		for i := range v.InstancesOn(n.UID) {
-			if i.Status != muster.Terminated {
+			if i.Status != model.Terminated {
 				gone := i.Clone() // without an order to end: if the machine returns, its instances still run
 				r.terminated(gone, "its node "+string(n.ID)+" was forgotten")
 				w.Instance(gone, gone.StatusReason)
@@ -203,7 +203,7 @@ func (r *Registry) ForgetNode(ctx context.Context, id string) (*muster.Node, int
 func (r *Registry) forgetAwaited(v View, w *Writes, id, reason string) bool {
 	any := false
 	for k := range r.awaited(v, id) {
-		if v.Scope.All() || slices.ContainsFunc(k.Scope.Nodes, func(n string) bool { return v.Scope.Key.HasNode(muster.NodeID(n)) }) {
+		if v.Scope.All() || slices.ContainsFunc(k.Scope.Nodes, func(n string) bool { return v.Scope.Key.HasNode(model.NodeID(n)) }) {
 			r.revoke(w, k, reason)
 			any = true
 		}
@@ -212,31 +212,31 @@ func (r *Registry) forgetAwaited(v View, w *Writes, id, reason string) bool {
 }
 
 // forgettable returns the node to forget.
-func (r *Registry) forgettable(v View, id string) (*muster.Node, error) {
-	var found *muster.Node
+func (r *Registry) forgettable(v View, id string) (*model.Node, error) {
+	var found *model.Node
 	for n := range v.Nodes() {
 		if n.Forgotten || string(n.UID) != id && string(n.ID) != id || !v.Scope.SeesNode(n) {
 			continue
 		}
 		if found != nil {
-			return nil, muster.Errorf(muster.Conflict,
+			return nil, model.Errorf(model.Conflict,
 				"several nodes have used the id %s: specify a uid, such as %s", id, n.UID)
 		}
 		found = n
 	}
 	switch {
 	case found == nil:
-		return nil, muster.Errorf(muster.NotFound, "no node %q: there is nothing to forget", id)
-	case found.Status != muster.Healthy || r.beats.hasStopped(found.UID):
+		return nil, model.Errorf(model.NotFound, "no node %q: there is nothing to forget", id)
+	case found.Status != model.Healthy || r.beats.hasStopped(found.UID):
 		return found, nil
 	case r.beats.seen(found.UID).IsZero():
 		if wait := r.untilHeard(); wait > 0 {
-			return nil, muster.Errorf(muster.Conflict,
+			return nil, model.Errorf(model.Conflict,
 				"node %s has sent no heartbeat since the server started: its agent may need %s more; try again then",
 				found.ID, wait)
 		}
 	default:
-		return nil, muster.Errorf(muster.Conflict,
+		return nil, model.Errorf(model.Conflict,
 			"node %s still sends heartbeats: stop its agent or run muster node remove %s, then forget the node",
 			found.ID, found.ID)
 	}
@@ -244,11 +244,11 @@ func (r *Registry) forgettable(v View, id string) (*muster.Node, error) {
 }
 
 // changeNode runs a mutation of one live node in the caller's scope.
-func (r *Registry) changeNode(ctx context.Context, id string, change func(View, *Writes, *muster.Node) (*muster.Node, error)) (*muster.Node, int64, error) {
-	if err := muster.CheckID("id", id); err != nil {
+func (r *Registry) changeNode(ctx context.Context, id string, change func(View, *Writes, *model.Node) (*model.Node, error)) (*model.Node, int64, error) {
+	if err := model.CheckID("id", id); err != nil {
 		return nil, 0, err
 	}
-	var out *muster.Node
+	var out *model.Node
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
 		n := v.LiveNode(id)
@@ -265,27 +265,27 @@ func (r *Registry) changeNode(ctx context.Context, id string, change func(View, 
 	return out, revision, nil
 }
 
-func noNode(id string) *muster.Error {
-	return muster.Errorf(muster.NotFound, "there is no node %q: see the list of nodes", id)
+func noNode(id string) *model.Error {
+	return model.Errorf(model.NotFound, "there is no node %q: see the list of nodes", id)
 }
 
 // uidOf returns the uid of a filter's node, which is given by id or uid. If no live node has the id, it chooses the one
 // that left last, so that a subscription sees it leave.
-func uidOf(v View, id *string) (muster.NodeUID, error) {
+func uidOf(v View, id *string) (model.NodeUID, error) {
 	if id == nil {
 		return "", nil
 	}
-	if err := muster.CheckID("nodeId", *id); err != nil {
+	if err := model.CheckID("nodeId", *id); err != nil {
 		return "", err
 	}
-	var found *muster.Node
-	for n := range v.NodesNamed(muster.NodeID(*id)) {
+	var found *model.Node
+	for n := range v.NodesNamed(model.NodeID(*id)) {
 		if found == nil || n.Live() || !found.Live() && n.Revision > found.Revision {
 			found = n
 		}
 	}
 	if found == nil {
-		found = v.NodeByUID(muster.NodeUID(*id))
+		found = v.NodeByUID(model.NodeUID(*id))
 	}
 	if found == nil || !v.Scope.SeesNode(found) {
 		return "", noNode(*id)

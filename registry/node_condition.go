@@ -6,31 +6,31 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // reportedConditions returns the conditions of a heartbeat. It drops malformed ones, because a heartbeat is never
 // refused for its conditions.
-func reportedConditions(in *[]muster.NodeConditionInput) []muster.NodeCondition {
-	out := []muster.NodeCondition{}
+func reportedConditions(in *[]model.NodeConditionInput) []model.NodeCondition {
+	out := []model.NodeCondition{}
 	if in == nil {
 		return out
 	}
-	for _, c := range (*in)[:min(len(*in), muster.MaxNodeConditions)] {
-		if c.Code == "" || muster.CheckText("code", c.Code, muster.MaxNameBytes) != nil || muster.CheckText("object", c.Object, muster.MaxNameBytes) != nil {
+	for _, c := range (*in)[:min(len(*in), model.MaxNodeConditions)] {
+		if c.Code == "" || model.CheckText("code", c.Code, model.MaxNameBytes) != nil || model.CheckText("object", c.Object, model.MaxNameBytes) != nil {
 			continue
 		}
-		out = append(out, muster.NodeCondition{
-			Code: c.Code, Message: muster.Printable(c.Message, muster.MaxReasonBytes),
-			Fix: muster.Printable(c.Fix, muster.MaxReasonBytes), Object: c.Object, Notice: c.Notice,
+		out = append(out, model.NodeCondition{
+			Code: c.Code, Message: model.Printable(c.Message, model.MaxReasonBytes),
+			Fix: model.Printable(c.Fix, model.MaxReasonBytes), Object: c.Object, Notice: c.Notice,
 		})
 	}
 	return out
 }
 
 // setConditions stores the conditions of a node's newest heartbeat for the sweeper.
-func (b *beats) setConditions(uid muster.NodeUID, reported []muster.NodeCondition) {
+func (b *beats) setConditions(uid model.NodeUID, reported []model.NodeCondition) {
 	one := b.make(uid)
 	one.mu.Lock()
 	defer one.mu.Unlock()
@@ -39,7 +39,7 @@ func (b *beats) setConditions(uid muster.NodeUID, reported []muster.NodeConditio
 
 // conditions returns the conditions of a node's newest heartbeat. ok is false when there was none since the server
 // started.
-func (b *beats) conditions(uid muster.NodeUID) (reported []muster.NodeCondition, ok bool) {
+func (b *beats) conditions(uid model.NodeUID) (reported []model.NodeCondition, ok bool) {
 	one := b.of(uid)
 	if one == nil {
 		return nil, false
@@ -51,18 +51,18 @@ func (b *beats) conditions(uid muster.NodeUID) (reported []muster.NodeCondition,
 
 // nodeConditions returns the present conditions of a node, as reported by its agent and observed by the server. Before
 // the first heartbeat, the stored ones stand in for the agent's.
-func (r *Registry) nodeConditions(v View, n *muster.Node) []muster.NodeCondition {
+func (r *Registry) nodeConditions(v View, n *model.Node) []model.NodeCondition {
 	return r.withReported(n, r.observedConditions(v, n))
 }
 
 // reportsOther reports whether the agent's conditions differ from the stored ones. Observed conditions are left to
 // dueNodes, so that a heartbeat does not visit the node's instances.
-func (r *Registry) reportsOther(n *muster.Node) bool {
+func (r *Registry) reportsOther(n *model.Node) bool {
 	return !slices.Equal(slices.DeleteFunc(slices.Clone(n.Conditions), isObserved), r.withReported(n, nil))
 }
 
 // withReported returns the agent's conditions and some others, sorted, and each with the time at which it began.
-func (r *Registry) withReported(n *muster.Node, observed []muster.NodeCondition) []muster.NodeCondition {
+func (r *Registry) withReported(n *model.Node, observed []model.NodeCondition) []model.NodeCondition {
 	reported, ok := r.beats.conditions(n.UID)
 	if !ok {
 		reported = n.Conditions
@@ -73,22 +73,22 @@ func (r *Registry) withReported(n *muster.Node, observed []muster.NodeCondition)
 	for k := range all {
 		c := &all[k]
 		c.Node, c.Since = n.ID, now
-		if i := slices.IndexFunc(n.Conditions, func(o muster.NodeCondition) bool { return o.Code == c.Code && o.Object == c.Object }); i >= 0 {
+		if i := slices.IndexFunc(n.Conditions, func(o model.NodeCondition) bool { return o.Code == c.Code && o.Object == c.Object }); i >= 0 {
 			c.Since = n.Conditions[i].Since
 		}
 	}
 	slices.SortFunc(all, compareConditions)
 	return slices.CompactFunc(all,
-		func(a, b muster.NodeCondition) bool { return a.Code == b.Code && a.Object == b.Object })
+		func(a, b model.NodeCondition) bool { return a.Code == b.Code && a.Object == b.Object })
 }
 
-func compareConditions(a, b muster.NodeCondition) int {
+func compareConditions(a, b model.NodeCondition) int {
 	return cmp.Or(strings.Compare(a.Code, b.Code), strings.Compare(a.Object, b.Object))
 }
 
 // settleConditions commits the changed conditions of nodes. The sweeper calls it.
 func (r *Registry) settleConditions(ctx context.Context) {
-	var changed []muster.NodeUID
+	var changed []model.NodeUID
 	v, due := r.dueNodes(ctx, &r.conditionChecks)
 	for _, n := range due {
 		if !slices.Equal(n.Conditions, r.nodeConditions(v, n)) {
@@ -120,7 +120,7 @@ func (r *Registry) settleConditions(ctx context.Context) {
 }
 
 // conditionNews describes which conditions have begun, changed or ended.
-func conditionNews(before, now []muster.NodeCondition) string {
+func conditionNews(before, now []model.NodeCondition) string {
 	var news []string
 	for _, c := range now {
 		if !slices.Contains(before, c) {
@@ -128,9 +128,9 @@ func conditionNews(before, now []muster.NodeCondition) string {
 		}
 	}
 	for _, c := range before {
-		if !slices.ContainsFunc(now, func(o muster.NodeCondition) bool { return o.Code == c.Code && o.Object == c.Object }) {
+		if !slices.ContainsFunc(now, func(o model.NodeCondition) bool { return o.Code == c.Code && o.Object == c.Object }) {
 			news = append(news, strings.TrimSpace(c.Code+" "+c.Object)+" is over")
 		}
 	}
-	return muster.Printable(strings.Join(news, "; "), muster.MaxReasonBytes)
+	return model.Printable(strings.Join(news, "; "), model.MaxReasonBytes)
 }

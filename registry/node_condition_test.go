@@ -7,20 +7,20 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestNodeConditions_FollowTheHeartbeats(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 2, 1024)
-		beat := func(conditions ...muster.NodeConditionInput) {
+		beat := func(conditions ...model.NodeConditionInput) {
 			t.Helper()
-			if _, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: 1, Conditions: &conditions}); err != nil {
+			if _, err := w.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1, Conditions: &conditions}); err != nil {
 				t.Fatal(err)
 			}
 			synctest.Wait()
 		}
-		want := func(when string, health muster.HealthStatus, want ...string) []muster.NodeCondition {
+		want := func(when string, health model.HealthStatus, want ...string) []model.NodeCondition {
 			t.Helper()
 			h, codes := w.Seen(ctx).ClusterHealth(), []string{}
 			for _, c := range h.NodeConditions {
@@ -31,24 +31,24 @@ func TestNodeConditions_FollowTheHeartbeats(t *testing.T) {
 			}
 			return h.NodeConditions
 		}
-		closed := muster.NodeConditionInput{Code: "B", Object: "svc-1", Message: "closed", Notice: true}
-		dropped := muster.NodeConditionInput{Code: "A", Message: "dropped\nhere", Fix: "nft …"}
+		closed := model.NodeConditionInput{Code: "B", Object: "svc-1", Message: "closed", Notice: true}
+		dropped := model.NodeConditionInput{Code: "A", Message: "dropped\nhere", Fix: "nft …"}
 		beat(closed)
-		want("with a notice", muster.ClusterHealthy, "Bsvc-1")
+		want("with a notice", model.ClusterHealthy, "Bsvc-1")
 		time.Sleep(time.Minute)
-		beat(closed, dropped, dropped, muster.NodeConditionInput{}, muster.NodeConditionInput{Code: "x\x00"})
-		all := want("with a problem", muster.ClusterDegraded, "A", "Bsvc-1")
+		beat(closed, dropped, dropped, model.NodeConditionInput{}, model.NodeConditionInput{Code: "x\x00"})
+		all := want("with a problem", model.ClusterDegraded, "A", "Bsvc-1")
 		if c := all[0]; c.Node != "n1" || c.Message != "dropped here" || c.Fix != "nft …" || c.Since.Sub(all[1].Since) != time.Minute {
 			t.Errorf("the conditions are %+v", all)
 		}
 		head := w.hub.Head()
 		beat(dropped, closed)
-		want("when nothing changed", muster.ClusterDegraded, "A", "Bsvc-1")
+		want("when nothing changed", model.ClusterDegraded, "A", "Bsvc-1")
 		if w.hub.Head() != head {
 			t.Error("a heartbeat that reported the same made a change")
 		}
 		beat()
-		want("when all is well", muster.ClusterHealthy, []string{}...)
+		want("when all is well", model.ClusterHealthy, []string{}...)
 		changes, err := w.LastChanges(ctx, []string{string(n.UID)}, 1)
 		if err != nil || len(changes[string(n.UID)]) != 1 {
 			t.Fatalf("%v, %v", changes, err)
@@ -64,7 +64,7 @@ func TestNodeConditions_OutliveTheServer(t *testing.T) {
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	n := w.join(t, "n1", 2, 1024)
-	in := muster.HeartbeatInput{UID: n.UID, Incarnation: 1, Conditions: &[]muster.NodeConditionInput{{Code: "A", Message: "dropped"}}}
+	in := model.HeartbeatInput{UID: n.UID, Incarnation: 1, Conditions: &[]model.NodeConditionInput{{Code: "A", Message: "dropped"}}}
 	if _, err := w.Heartbeat(ctx, in); err != nil {
 		t.Fatal(err)
 	}
@@ -85,22 +85,22 @@ func TestNodeConditions_OutliveTheServer(t *testing.T) {
 func TestNodeConditions_FullDisk(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
-	beat := func(conditions ...muster.NodeConditionInput) {
+	beat := func(conditions ...model.NodeConditionInput) {
 		t.Helper()
-		if _, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: 1, Conditions: &conditions}); err != nil {
+		if _, err := w.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1, Conditions: &conditions}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	const full = "less than 1 GiB of 40 GiB are free"
-	beat(muster.NodeConditionInput{Code: muster.DiskFull, Message: full})
-	eventually(t, "the condition is committed", func() bool { return w.Node("n1").HasCondition(muster.DiskFull, "") })
-	queued := launch(muster.Nano)
+	beat(model.NodeConditionInput{Code: model.DiskFull, Message: full})
+	eventually(t, "the condition is committed", func() bool { return w.Node("n1").HasCondition(model.DiskFull, "") })
+	queued := launch(model.Nano)
 	queued.Queue = true
 	i := w.launch(t, queued)
 	because, err := w.Seen(ctx).PendingBecause(w.Instance(i.ID), nil)
-	if err != nil || i.Status != muster.Pending || len(because) != 1 || because[0].Reason != full {
+	if err != nil || i.Status != model.Pending || len(because) != 1 || because[0].Reason != full {
 		t.Errorf("launched as %s because of %+v, %v", i.Status, because, err)
 	}
 	beat()
-	eventually(t, "it is placed", func() bool { return w.Instance(i.ID).Status == muster.Provisioning })
+	eventually(t, "it is placed", func() bool { return w.Instance(i.ID).Status == model.Provisioning })
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/liveness"
 )
@@ -86,7 +86,7 @@ type survey struct {
 	believed time.Time // earliest time from which silence counts
 	count    liveness.Count
 	expires  bool // a node would become UNHEALTHY or be pruned
-	silent   []*muster.Node
+	silent   []*model.Node
 	grace    bool
 	next     time.Time // when the next node becomes UNHEALTHY unless it is heard; zero: there is none
 }
@@ -115,7 +115,7 @@ func (r *Registry) survey(now time.Time) (*survey, bool) {
 }
 
 // observation returns the silence of a node and its status for the sweeper.
-func (r *Registry) observation(n *muster.Node, now, believed time.Time) liveness.Observed {
+func (r *Registry) observation(n *model.Node, now, believed time.Time) liveness.Observed {
 	beat := r.beats.copyOf(n.UID)
 	last := later(beat.at, believed)
 	o := liveness.Observed{
@@ -130,7 +130,7 @@ func (r *Registry) observation(n *muster.Node, now, believed time.Time) liveness
 	if o.Silence >= surelyHeard*r.opts.Liveness.Interval && beat.freshFrom.IsZero() {
 		o.PruneSilence += beat.earlier
 	}
-	if o.Silence += beat.earlier; n.Status == muster.Unhealthy {
+	if o.Silence += beat.earlier; n.Status == model.Unhealthy {
 		o.Silence = max(o.Silence, r.opts.Liveness.UnhealthyAfter) // a restart is no heartbeat
 	}
 	return o
@@ -155,10 +155,10 @@ func (r *Registry) sweepOnce(ctx context.Context) time.Time {
 	r.saveSilence(s)
 	turns := append(r.brakeTurn(s), r.postponementTurn(s, postponed)...)
 	brake := brakeAfter(s.view, turns)
-	var nodes []*muster.Node
+	var nodes []*model.Node
 	for n := range s.view.LiveNodes() {
 		if r.opts.Liveness.Decide(r.observation(n, now, s.believed), brake).Keep {
-			r.beats.setSwept(n.UID, n.Status == muster.Unhealthy)
+			r.beats.setSwept(n.UID, n.Status == model.Unhealthy)
 		} else {
 			nodes = append(nodes, n)
 		}
@@ -176,7 +176,7 @@ func (r *Registry) sweepOnce(ctx context.Context) time.Time {
 }
 
 // tell logs the transitions of a sweep.
-func (r *Registry) tell(conditions []*muster.Condition, nodes []*muster.Node) {
+func (r *Registry) tell(conditions []*model.Condition, nodes []*model.Node) {
 	for _, c := range conditions {
 		r.Logger.Warn("condition turned", "condition", c.Name, "to", c.Status, "reason", c.Reason)
 	}
@@ -201,49 +201,49 @@ func (r *Registry) postpone(now time.Time) string {
 	return why
 }
 
-func (r *Registry) postponementTurn(s *survey, why string) []*muster.Condition {
-	held := s.view.Holds(muster.ExpiryPostponed)
+func (r *Registry) postponementTurn(s *survey, why string) []*model.Condition {
+	held := s.view.Holds(model.ExpiryPostponed)
 	switch {
 	case why != "" && !held:
 		// It has no Until, because it is extended as long as heartbeats cannot arrive.
-		return []*muster.Condition{{Name: muster.ExpiryPostponed, Status: muster.Holds, Reason: why +
+		return []*model.Condition{{Name: model.ExpiryPostponed, Status: model.Holds, Reason: why +
 			"; no node expires before " + r.opts.Liveness.UnhealthyAfter.String() + " have passed without that"}}
 	case held && !s.grace:
-		return []*muster.Condition{{Name: muster.ExpiryPostponed, Status: muster.Clear, Reason: "beats have been heard for long enough again"}}
+		return []*model.Condition{{Name: model.ExpiryPostponed, Status: model.Clear, Reason: "beats have been heard for long enough again"}}
 	}
 	return nil
 }
 
 // brakeTurn returns the brake's condition if it begins or ends in this sweep.
-func (r *Registry) brakeTurn(s *survey) []*muster.Condition {
-	held := s.view.Holds(muster.Brake)
+func (r *Registry) brakeTurn(s *survey) []*model.Condition {
+	held := s.view.Holds(model.Brake)
 	since := r.brakingSince(held, s.now)
 	switch {
 	case !held && s.expires && s.count.Brakes():
 		until := state.Stamp(r.opts.Now()).Add(r.opts.Liveness.BrakeMax)
-		return []*muster.Condition{{
-			Name: muster.Brake, Status: muster.Holds, Until: &until,
+		return []*model.Condition{{
+			Name: model.Brake, Status: model.Holds, Until: &until,
 			Reason: fmt.Sprintf("%d of %d nodes fell silent together: nobody is pruned until they return, or the brake is released (muster brake release), or %s have passed", s.count.Overdue, s.count.Nodes, r.opts.Liveness.BrakeMax),
 		}}
 	case held && s.now.Sub(since) >= r.opts.Liveness.BrakeMax:
 		r.freshen(s, true)
-		return []*muster.Condition{{Name: muster.Brake, Status: muster.Clear, Reason: fmt.Sprintf("it has held for %s; who is still silent is pruned after %s more", r.opts.Liveness.BrakeMax, r.opts.Liveness.PruneAfter)}}
+		return []*model.Condition{{Name: model.Brake, Status: model.Clear, Reason: fmt.Sprintf("it has held for %s; who is still silent is pruned after %s more", r.opts.Liveness.BrakeMax, r.opts.Liveness.PruneAfter)}}
 	case held && !s.grace && !s.count.Brakes():
 		r.freshen(s, false)
-		return []*muster.Condition{{Name: muster.Brake, Status: muster.Clear, Reason: fmt.Sprintf("%d of %d nodes beat",
+		return []*model.Condition{{Name: model.Brake, Status: model.Clear, Reason: fmt.Sprintf("%d of %d nodes beat",
 			s.count.Nodes-s.count.Overdue, s.count.Nodes)}}
 	}
 	return nil
 }
 
 // brakeAfter returns whether the brake holds after these transitions.
-func brakeAfter(v View, turns []*muster.Condition) bool {
+func brakeAfter(v View, turns []*model.Condition) bool {
 	for _, c := range turns {
-		if c.Name == muster.Brake {
-			return c.Status == muster.Holds
+		if c.Name == model.Brake {
+			return c.Status == model.Holds
 		}
 	}
-	return v.Holds(muster.Brake)
+	return v.Holds(model.Brake)
 }
 
 // brakingSince returns since when this server has seen the brake hold.
@@ -267,11 +267,11 @@ func (r *Registry) freshen(s *survey, uncounted bool) {
 }
 
 // turn commits the transitions of a sweep. It evaluates each node again, because a heartbeat may have arrived.
-func (r *Registry) turn(conditions []*muster.Condition, nodes []*muster.Node, believed time.Time) Mutation {
+func (r *Registry) turn(conditions []*model.Condition, nodes []*model.Node, believed time.Time) Mutation {
 	return func(v View, w *Writes) error {
 		brake := brakeAfter(v, conditions)
 		for _, c := range conditions {
-			if v.Holds(c.Name) != (c.Status == muster.Holds) {
+			if v.Holds(c.Name) != (c.Status == model.Holds) {
 				next := *c
 				next.Since = state.Stamp(r.opts.Now())
 				w.Condition(&next)
@@ -292,25 +292,25 @@ func (r *Registry) turn(conditions []*muster.Condition, nodes []*muster.Node, be
 
 // ReleaseBrake ends the brake. Nodes that are still silent are pruned only after another PruneAfter, and the brake
 // ignores them until their next heartbeat. CONFLICT: the brake does not hold.
-func (r *Registry) ReleaseBrake(ctx context.Context, reason string) (*muster.Condition, int64, error) {
+func (r *Registry) ReleaseBrake(ctx context.Context, reason string) (*model.Condition, int64, error) {
 	if err := wholeCluster(ctx); err != nil {
 		return nil, 0, err
 	}
-	if err := muster.CheckText("reason", reason, muster.MaxReasonBytes); err != nil {
+	if err := model.CheckText("reason", reason, model.MaxReasonBytes); err != nil {
 		return nil, 0, err
 	}
 	if reason == "" {
-		reason = "released by " + muster.PrincipalOf(ctx).Name
+		reason = "released by " + model.PrincipalOf(ctx).Name
 	}
-	if s, ok := r.survey(time.Now()); ok && s.view.Holds(muster.Brake) {
+	if s, ok := r.survey(time.Now()); ok && s.view.Holds(model.Brake) {
 		r.freshen(s, true)
 	}
-	c := &muster.Condition{Name: muster.Brake, Status: muster.Clear, Reason: reason}
+	c := &model.Condition{Name: model.Brake, Status: model.Clear, Reason: reason}
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
-		if !v.Holds(muster.Brake) {
-			return muster.Errorf(muster.Conflict, "the brake does not hold: there is nothing to release")
+		if !v.Holds(model.Brake) {
+			return model.Errorf(model.Conflict, "the brake does not hold: there is nothing to release")
 		}
-		c = &muster.Condition{Name: c.Name, Status: c.Status, Reason: c.Reason, Since: state.Stamp(r.opts.Now())}
+		c = &model.Condition{Name: c.Name, Status: c.Status, Reason: c.Reason, Since: state.Stamp(r.opts.Now())}
 		w.Condition(c)
 		return nil
 	})
@@ -322,7 +322,7 @@ func (r *Registry) ReleaseBrake(ctx context.Context, reason string) (*muster.Con
 
 // takeOut sets a node's status and returns the updated node. When the node leaves the registry, its instances become
 // LOST, and those being removed become TERMINATED.
-func (r *Registry) takeOut(v View, w *Writes, n *muster.Node, s muster.NodeStatus, reason string) (after *muster.Node) {
+func (r *Registry) takeOut(v View, w *Writes, n *model.Node, s model.NodeStatus, reason string) (after *model.Node) {
 	after = n.Clone()
 	after.Status, after.StatusReason = s, reason
 	w.Node(after, reason)
@@ -330,16 +330,16 @@ func (r *Registry) takeOut(v View, w *Writes, n *muster.Node, s muster.NodeStatu
 		return after
 	}
 	for i := range v.InstancesOn(n.UID) {
-		if i.Status == muster.Terminated || i.Status == muster.Lost {
+		if i.Status == model.Terminated || i.Status == model.Lost {
 			continue
 		}
 		lost := i.Clone()
 		lost.Reserved, lost.PID = false, nil
-		if i.Status == muster.Terminating || endsWith(v, i.ID) {
-			lost.Desired = muster.WantTerminated
+		if i.Status == model.Terminating || endsWith(v, i.ID) {
+			lost.Desired = model.WantTerminated
 			r.terminated(lost, "its node "+string(n.ID)+" is gone")
 		} else {
-			lost.Status, lost.StatusReason = muster.Lost, "its node "+string(n.ID)+" is gone: "+reason
+			lost.Status, lost.StatusReason = model.Lost, "its node "+string(n.ID)+" is gone: "+reason
 		}
 		w.Instance(lost, lost.StatusReason)
 	}
@@ -347,8 +347,8 @@ func (r *Registry) takeOut(v View, w *Writes, n *muster.Node, s muster.NodeStatu
 }
 
 // terminated sets i to TERMINATED.
-func (r *Registry) terminated(i *muster.Instance, reason string) {
+func (r *Registry) terminated(i *model.Instance, reason string) {
 	at := state.Stamp(r.opts.Now())
-	i.Status, i.StatusReason, i.TerminatedAt = muster.Terminated, reason, &at
+	i.Status, i.StatusReason, i.TerminatedAt = model.Terminated, reason, &at
 	i.Reserved, i.PID, i.DrainUntil = false, nil, nil
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestRegisterNode_Identity(t *testing.T) {
@@ -33,21 +33,21 @@ func TestRegisterNode_Identity(t *testing.T) {
 		old := again
 		old.Incarnation = 1
 		_, err := w.RegisterNode(ctx, old)
-		wantCode(t, err, muster.Superseded)
-		_, err = w.Heartbeat(ctx, muster.HeartbeatInput{UID: first.UID, Incarnation: 1})
-		wantCode(t, err, muster.Superseded)
+		wantCode(t, err, model.Superseded)
+		_, err = w.Heartbeat(ctx, model.HeartbeatInput{UID: first.UID, Incarnation: 1})
+		wantCode(t, err, model.Superseded)
 	})
 	t.Run("a stranger cannot take the name", func(t *testing.T) {
 		_, err := w.RegisterNode(ctx, nodeInput("n1", 2, 1024))
-		wantCode(t, err, muster.AlreadyExists)
+		wantCode(t, err, model.AlreadyExists)
 	})
 	t.Run("a copy of the state directory is told apart", func(t *testing.T) {
 		twin := again
 		twin.Addr, twin.Incarnation = "127.0.0.9", 3
-		w.agents.identity = func(string, int) (muster.NodeUID, int64, error) { return first.UID, 2, nil }
+		w.agents.identity = func(string, int) (model.NodeUID, int64, error) { return first.UID, 2, nil }
 		_, err := w.RegisterNode(ctx, twin)
-		wantCode(t, err, muster.DuplicateIdentity)
-		w.agents.identity = func(string, int) (muster.NodeUID, int64, error) { return "", 0, errors.New("refused") }
+		wantCode(t, err, model.DuplicateIdentity)
+		w.agents.identity = func(string, int) (model.NodeUID, int64, error) { return "", 0, errors.New("refused") }
 		out, err := w.RegisterNode(ctx, twin)
 		if err != nil || out.Node.Addr != "127.0.0.9" {
 			t.Errorf("an address change with nobody at the old one: %+v, %v", out, err)
@@ -64,15 +64,15 @@ func TestRegisterNode_Identity(t *testing.T) {
 			t.Errorf("the token is kept as %q, want a hash", n.BirthHash)
 		}
 		in.Incarnation, in.BootID = 2, "another" // neither the agent nor its host is as it was
-		other := muster.NodeUID("n-of-another-database")
-		for _, in.UID = range []*muster.NodeUID{nil, &other} {
+		other := model.NodeUID("n-of-another-database")
+		for _, in.UID = range []*model.NodeUID{nil, &other} {
 			if out, err := w.RegisterNode(ctx, in); err != nil || out.Node.UID != lost.Node.UID || out.Node.Incarnation != 2 {
 				t.Errorf("got %+v, %v", out, err)
 			}
 		}
 		in.UID, in.BirthToken = nil, "a secret of somebody's"
 		_, err = w.RegisterNode(ctx, in)
-		wantCode(t, err, muster.AlreadyExists)
+		wantCode(t, err, model.AlreadyExists)
 	})
 	t.Run("a copy from before the first registration is told apart", func(t *testing.T) {
 		in := nodeInput("n4", 2, 1024)
@@ -81,13 +81,13 @@ func TestRegisterNode_Identity(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.agents.identity = func(string, int) (muster.NodeUID, int64, error) { return first.Node.UID, 1, nil }
+		w.agents.identity = func(string, int) (model.NodeUID, int64, error) { return first.Node.UID, 1, nil }
 		in.ID, in.Addr = "n5", "127.0.0.5"
 		_, err = w.RegisterNode(ctx, in)
-		wantCode(t, err, muster.DuplicateIdentity)
+		wantCode(t, err, model.DuplicateIdentity)
 	})
 	t.Run("an unknown uid is a new node", func(t *testing.T) {
-		uid := muster.NodeUID("n-of-another-database")
+		uid := model.NodeUID("n-of-another-database")
 		in := nodeInput("n2", 2, 1024)
 		in.UID = &uid
 		out, err := w.RegisterNode(ctx, in)
@@ -100,27 +100,27 @@ func TestRegisterNode_Identity(t *testing.T) {
 func TestRegisterNode_RefusesBadInput(t *testing.T) {
 	w := open(t, setup{})
 	for name, c := range map[string]struct {
-		change func(*muster.RegisterNodeInput)
+		change func(*model.RegisterNodeInput)
 		field  string
 	}{
-		"an empty id":         {func(in *muster.RegisterNodeInput) { in.ID = "" }, "id"},
-		"a long id":           {func(in *muster.RegisterNodeInput) { in.ID = muster.NodeID(strings.Repeat("x", 300)) }, "id"},
-		"a control character": {func(in *muster.RegisterNodeInput) { in.ID = "a\x07b" }, "id"},
-		"a NUL":               {func(in *muster.RegisterNodeInput) { in.Hostname = "a\x00b" }, "hostname"},
-		"broken UTF-8":        {func(in *muster.RegisterNodeInput) { in.Labels = muster.Map{"k": "\xff"} }, "labels.k"},
-		"negative capacity":   {func(in *muster.RegisterNodeInput) { in.MemoryMB = -1 }, "memoryMb"},
-		"no CPU":              {func(in *muster.RegisterNodeInput) { in.CPUCount = 0 }, "cpuCount"},
-		"a name for an IP":    {func(in *muster.RegisterNodeInput) { in.Addr = "localhost" }, "addr"},
-		"a port too high":     {func(in *muster.RegisterNodeInput) { in.Port = 70000 }, "port"},
-		"an unknown role":     {func(in *muster.RegisterNodeInput) { in.Role = "KING" }, "role"},
-		"no incarnation":      {func(in *muster.RegisterNodeInput) { in.Incarnation = 0 }, "incarnation"},
+		"an empty id":         {func(in *model.RegisterNodeInput) { in.ID = "" }, "id"},
+		"a long id":           {func(in *model.RegisterNodeInput) { in.ID = model.NodeID(strings.Repeat("x", 300)) }, "id"},
+		"a control character": {func(in *model.RegisterNodeInput) { in.ID = "a\x07b" }, "id"},
+		"a NUL":               {func(in *model.RegisterNodeInput) { in.Hostname = "a\x00b" }, "hostname"},
+		"broken UTF-8":        {func(in *model.RegisterNodeInput) { in.Labels = model.Map{"k": "\xff"} }, "labels.k"},
+		"negative capacity":   {func(in *model.RegisterNodeInput) { in.MemoryMB = -1 }, "memoryMb"},
+		"no CPU":              {func(in *model.RegisterNodeInput) { in.CPUCount = 0 }, "cpuCount"},
+		"a name for an IP":    {func(in *model.RegisterNodeInput) { in.Addr = "localhost" }, "addr"},
+		"a port too high":     {func(in *model.RegisterNodeInput) { in.Port = 70000 }, "port"},
+		"an unknown role":     {func(in *model.RegisterNodeInput) { in.Role = "KING" }, "role"},
+		"no incarnation":      {func(in *model.RegisterNodeInput) { in.Incarnation = 0 }, "incarnation"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := nodeInput("n1", 2, 1024)
 			c.change(&in)
 			_, err := w.RegisterNode(ctx, in)
-			wantCode(t, err, muster.Invalid)
-			if got := err.(*muster.Error).Field; got != c.field {
+			wantCode(t, err, model.Invalid)
+			if got := err.(*model.Error).Field; got != c.field {
 				t.Errorf("field %q (%v), want %q", got, err, c.field)
 			}
 		})
@@ -133,33 +133,33 @@ func TestRegisterNode_RefusesBadInput(t *testing.T) {
 func TestRemoveNode_LosesItsInstancesAndRefusesIt(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 4, 4096)
-	kept, going := w.launch(t, launch(muster.Nano)), w.launch(t, launch(muster.Nano))
+	kept, going := w.launch(t, launch(model.Nano)), w.launch(t, launch(model.Nano))
 	if _, _, err := w.TerminateInstance(ctx, going.ID); err != nil {
 		t.Fatal(err)
 	}
 	removed, _, err := w.RemoveNode(ctx, "n1")
-	if err != nil || removed.Status != muster.Removed || removed.StatusReason != "removed by alice" {
+	if err != nil || removed.Status != model.Removed || removed.StatusReason != "removed by alice" {
 		t.Fatalf("remove: %+v, %v", removed, err)
 	}
 	if w.Node("n1") != nil {
 		t.Error("a removed node is shown")
 	}
-	wantStatus(t, w, kept.ID, muster.Lost)
-	wantStatus(t, w, going.ID, muster.Terminated)
-	_, err = w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: 1})
-	wantCode(t, err, muster.UnknownNode)
+	wantStatus(t, w, kept.ID, model.Lost)
+	wantStatus(t, w, going.ID, model.Terminated)
+	_, err = w.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1})
+	wantCode(t, err, model.UnknownNode)
 	in := nodeInput("n1", 4, 4096)
 	in.UID = &n.UID
 	_, err = w.RegisterNode(ctx, in)
-	wantCode(t, err, muster.Forbidden)
+	wantCode(t, err, model.Forbidden)
 	if fresh := w.join(t, "n1", 4, 4096); fresh.UID == n.UID || fresh.Subnet == n.Subnet {
 		t.Errorf("a new machine of that name is %+v", fresh)
 	}
-	if gone, _, err := w.TerminateInstance(ctx, kept.ID); err != nil || gone.Status != muster.Terminated {
+	if gone, _, err := w.TerminateInstance(ctx, kept.ID); err != nil || gone.Status != model.Terminated {
 		t.Errorf("terminating a lost instance: %+v, %v", gone, err)
 	}
 	_, _, err = w.RemoveNode(ctx, "nosuch")
-	wantCode(t, err, muster.NotFound)
+	wantCode(t, err, model.NotFound)
 }
 
 func TestRegisterNode_SubnetsRunOut(t *testing.T) {
@@ -167,7 +167,7 @@ func TestRegisterNode_SubnetsRunOut(t *testing.T) {
 	w.join(t, "a", 1, 1024)
 	w.join(t, "b", 1, 1024)
 	_, err := w.RegisterNode(ctx, nodeInput("c", 1, 1024))
-	wantCode(t, err, muster.Limit)
+	wantCode(t, err, model.Limit)
 }
 
 func TestNodes_Pages(t *testing.T) {
@@ -177,7 +177,7 @@ func TestNodes_Pages(t *testing.T) {
 	}
 	var got []string
 	two := 2
-	page := muster.PageInput{First: &two}
+	page := model.PageInput{First: &two}
 	for {
 		c, err := w.Nodes(nil, page)
 		if err != nil {
@@ -198,11 +198,11 @@ func TestNodes_Pages(t *testing.T) {
 		t.Errorf("pages gave %v", got)
 	}
 	million := 1_000_000
-	_, err := w.Nodes(nil, muster.PageInput{First: &million})
-	wantCode(t, err, muster.Invalid)
+	_, err := w.Nodes(nil, model.PageInput{First: &million})
+	wantCode(t, err, model.Invalid)
 	garbage := "???"
-	_, err = w.Nodes(nil, muster.PageInput{After: &garbage})
-	wantCode(t, err, muster.Invalid)
+	_, err = w.Nodes(nil, model.PageInput{After: &garbage})
+	wantCode(t, err, model.Invalid)
 }
 
 // What is gone can still be asked for by its name.
@@ -222,13 +222,13 @@ func TestRegisterNode_MovesAnIdleNodeToAnotherNetwork(t *testing.T) {
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir, opts: optionsWithNetwork("10.9.0.0/16")})
 	busy := w.join(t, "busy", 1, 1024)
-	if _, _, err := w.LaunchInstance(ctx, launch(muster.Nano)); err != nil {
+	if _, _, err := w.LaunchInstance(ctx, launch(model.Nano)); err != nil {
 		t.Fatal(err)
 	}
 	idle := w.join(t, "idle", 1, 1024)
 	w.stop()
 	w = open(t, setup{dir: dir, opts: optionsWithNetwork("10.20.0.0/16")})
-	for n, want := range map[*muster.Node]string{busy: "10.9.0.0/24", idle: "10.20.0.0/24"} {
+	for n, want := range map[*model.Node]string{busy: "10.9.0.0/24", idle: "10.20.0.0/24"} {
 		in := nodeInput(string(n.ID), 1, 1024)
 		in.UID, in.Incarnation = &n.UID, 2
 		if _, err := w.RegisterNode(ctx, in); err != nil {

@@ -4,29 +4,29 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // isObserved reports whether the server, not an agent, observes this condition.
-func isObserved(c muster.NodeCondition) bool {
-	return c.Code == muster.InstancesNotEnding ||
-		c.Code == muster.CapacityExceeded || c.Code == muster.ServiceFlapping ||
-		c.Code == muster.FailedService || c.Code == muster.AddressUnreachable || c.Code == muster.MissingVolume
+func isObserved(c model.NodeCondition) bool {
+	return c.Code == model.InstancesNotEnding ||
+		c.Code == model.CapacityExceeded || c.Code == model.ServiceFlapping ||
+		c.Code == model.FailedService || c.Code == model.AddressUnreachable || c.Code == model.MissingVolume
 }
 
 // observedConditions returns the problems of a node that the server detects without its agent.
-func (r *Registry) observedConditions(v View, n *muster.Node) (out []muster.NodeCondition) {
-	if n.Status == muster.Unhealthy {
+func (r *Registry) observedConditions(v View, n *model.Node) (out []model.NodeCondition) {
+	if n.Status == model.Unhealthy {
 		out = notEnding(out, v, n)
 	}
 	out = append(out, missingVolumeConditions(v, n)...)
 	has, held := r.opts.Scheduler.Total(n), v.Allocation(n.UID).Held
 	if held.MemoryMB > has.MemoryMB {
-		out = append(out, muster.NodeCondition{Code: muster.CapacityExceeded, Message: fmt.Sprintf(
+		out = append(out, model.NodeCondition{Code: model.CapacityExceeded, Message: fmt.Sprintf(
 			"its instances have reserved %d MiB of memory, but the node offers only %d MiB: it accepts no new instances until enough of them are stopped (muster instance stop) or its agent offers more (--memory)",
 			held.MemoryMB, has.MemoryMB)})
 	} else if held.CPUPercent > has.CPUPercent {
-		out = append(out, muster.NodeCondition{Code: muster.CapacityExceeded, Message: fmt.Sprintf(
+		out = append(out, model.NodeCondition{Code: model.CapacityExceeded, Message: fmt.Sprintf(
 			"its instances have reserved %d %% of a core, but the node offers only %d %%: it accepts no new instances until enough of them are stopped (muster instance stop) or its agent offers more (--cpus)",
 			held.CPUPercent, has.CPUPercent)})
 	}
@@ -34,11 +34,11 @@ func (r *Registry) observedConditions(v View, n *muster.Node) (out []muster.Node
 }
 
 // unreachable adds a condition for each running instance that a node brought along while another node had its network.
-func unreachable(out []muster.NodeCondition, v View, n *muster.Node) []muster.NodeCondition {
+func unreachable(out []model.NodeCondition, v View, n *model.Node) []model.NodeCondition {
 	for i := range v.InstancesOn(n.UID) {
-		if i.Status == muster.Running && i.Addr != "" && isOutside(n, i) {
-			out = append(out, muster.NodeCondition{
-				Code: muster.AddressUnreachable, Object: string(i.ID),
+		if i.Status == model.Running && i.Addr != "" && isOutside(n, i) {
+			out = append(out, model.NodeCondition{
+				Code: model.AddressUnreachable, Object: string(i.ID),
 				Message: fmt.Sprintf(
 					"%s has the address %s outside of its node's network %s: other nodes do not reach it; "+
 						"run muster instance restart %s", i.ID, i.Addr, n.Subnet, i.ID),
@@ -51,11 +51,11 @@ func unreachable(out []muster.NodeCondition, v View, n *muster.Node) []muster.No
 // failedServices adds a condition for each service that should run, has failed and will not be restarted. It is a
 // notice, because scripts rely on the exit code of muster cluster health, which has been 0 in this case since the first
 // release.
-func failedServices(out []muster.NodeCondition, v View, n *muster.Node) []muster.NodeCondition {
+func failedServices(out []model.NodeCondition, v View, n *model.Node) []model.NodeCondition {
 	for i := range v.InstancesOn(n.UID) {
 		for _, s := range v.ServicesOf(i.ID) {
-			if s.Status == muster.ServiceFailed && s.Desired == muster.WantRunning {
-				out = append(out, muster.NodeCondition{Code: muster.FailedService, Notice: true, Object: string(s.ID), Message: fmt.Sprintf(
+			if s.Status == model.ServiceFailed && s.Desired == model.WantRunning {
+				out = append(out, model.NodeCondition{Code: model.FailedService, Notice: true, Object: string(s.ID), Message: fmt.Sprintf(
 					"%s (%s) has failed and is not restarted automatically; see muster why %s", s.ID, s.Name, s.ID)})
 			}
 		}
@@ -64,11 +64,11 @@ func failedServices(out []muster.NodeCondition, v View, n *muster.Node) []muster
 }
 
 // notEnding adds a condition if a silent node has instances that should end.
-func notEnding(out []muster.NodeCondition, v View, n *muster.Node) []muster.NodeCondition {
-	var first *muster.Instance
+func notEnding(out []model.NodeCondition, v View, n *model.Node) []model.NodeCondition {
+	var first *model.Instance
 	count := 0
 	for i := range v.InstancesOn(n.UID) {
-		if i.Status == muster.Stopping || i.Status == muster.Terminating {
+		if i.Status == model.Stopping || i.Status == model.Terminating {
 			if first == nil {
 				first = i
 			}
@@ -82,8 +82,8 @@ func notEnding(out []muster.NodeCondition, v View, n *muster.Node) []muster.Node
 	if count > 1 {
 		which = fmt.Sprintf("%s and %d more are STOPPING or TERMINATING", first.ID, count-1)
 	}
-	return append(out, muster.NodeCondition{
-		Code: muster.InstancesNotEnding, Fix: "systemctl restart muster-agent",
+	return append(out, model.NodeCondition{
+		Code: model.InstancesNotEnding, Fix: "systemctl restart muster-agent",
 		Message: fmt.Sprintf("%s until the agent of the node responds: the node has been UNHEALTHY since %s; if the machine will not return, run muster node remove %s",
 			which, n.StatusSince.UTC().Format(time.RFC3339), n.ID),
 	})

@@ -6,11 +6,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // condition returns the condition of n1 with a code; nil: it does not hold.
-func (w *world) condition(code string) *muster.NodeCondition {
+func (w *world) condition(code string) *model.NodeCondition {
 	synctest.Wait()
 	for _, c := range w.Seen(ctx).ClusterHealth().NodeConditions {
 		if c.Code == code {
@@ -23,10 +23,10 @@ func (w *world) condition(code string) *muster.NodeCondition {
 func TestNodeConditions_InstancesThatCannotEnd(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 2, 1024)
-		ends, stops := w.launch(t, launch(muster.Nano)), w.launch(t, launch(muster.Nano))
-		w.report(t, n, 1, map[muster.InstanceID]muster.InstanceStatus{ends.ID: muster.Running, stops.ID: muster.Running})
+		ends, stops := w.launch(t, launch(model.Nano)), w.launch(t, launch(model.Nano))
+		w.report(t, n, 1, map[model.InstanceID]model.InstanceStatus{ends.ID: model.Running, stops.ID: model.Running})
 		time.Sleep(40 * time.Second)
-		if c := w.condition(muster.InstancesNotEnding); c != nil {
+		if c := w.condition(model.InstancesNotEnding); c != nil {
 			t.Errorf("before anything is to end: %+v", c)
 		}
 		if _, _, err := w.TerminateInstance(ctx, ends.ID); err != nil {
@@ -36,18 +36,18 @@ func TestNodeConditions_InstancesThatCannotEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
-		c := w.condition(muster.InstancesNotEnding)
+		c := w.condition(model.InstancesNotEnding)
 		if c == nil || !strings.Contains(c.Message, "i-1 and 1 more are STOPPING or TERMINATING") || c.Fix == "" {
 			t.Fatalf("while the node is silent: %+v", c)
 		}
-		for _, id := range []muster.InstanceID{ends.ID, stops.ID} {
+		for _, id := range []model.InstanceID{ends.ID, stops.ID} {
 			if e := w.InstanceEvidence(w.Instance(id)); e == nil || !strings.Contains(e.Reason, "n1 is UNHEALTHY") {
 				t.Errorf("%s is not ending because of %+v", id, e)
 			}
 		}
 		w.beat(t, n)
 		time.Sleep(2 * time.Second)
-		if c := w.condition(muster.InstancesNotEnding); c != nil {
+		if c := w.condition(model.InstancesNotEnding); c != nil {
 			t.Errorf("after the node was heard of: %+v", c)
 		}
 	})
@@ -56,24 +56,24 @@ func TestNodeConditions_InstancesThatCannotEnd(t *testing.T) {
 func TestNodeConditions_LessCapacityThanReserved(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
 		n := w.join(t, "n1", 2, 1024)
-		i := w.launch(t, launch(muster.Small))
+		i := w.launch(t, launch(model.Small))
 		smaller := nodeInput("n1", 2, 300)
 		smaller.UID, smaller.Incarnation, smaller.Epoch = &n.UID, 2, w.ServerInfo().Epoch
-		smaller.Instances = []muster.InstanceReportInput{{Machine: i.Machine, Epoch: smaller.Epoch, ID: i.ID, Generation: 1, Status: muster.Running}}
+		smaller.Instances = []model.InstanceReportInput{{Machine: i.Machine, Epoch: smaller.Epoch, ID: i.ID, Generation: 1, Status: model.Running}}
 		if _, err := w.RegisterNode(ctx, smaller); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * time.Second)
-		if c := w.condition(muster.CapacityExceeded); c == nil || !strings.Contains(c.Message, "reserved 512 MiB of memory, but the node offers only 300 MiB") {
+		if c := w.condition(model.CapacityExceeded); c == nil || !strings.Contains(c.Message, "reserved 512 MiB of memory, but the node offers only 300 MiB") {
 			t.Fatalf("with less than is reserved: %+v", c)
 		}
 		if _, _, err := w.StopInstance(ctx, i.ID); err != nil {
 			t.Fatal(err)
 		}
 		n.Incarnation = 2
-		w.report(t, n, 1, map[muster.InstanceID]muster.InstanceStatus{i.ID: muster.Stopped})
+		w.report(t, n, 1, map[model.InstanceID]model.InstanceStatus{i.ID: model.Stopped})
 		time.Sleep(2 * time.Second)
-		if c := w.condition(muster.CapacityExceeded); c != nil {
+		if c := w.condition(model.CapacityExceeded); c != nil {
 			t.Errorf("after the instance stopped: %+v", c)
 		}
 	})
@@ -84,18 +84,18 @@ func TestNodeConditions_ServicesThatFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
 		s := registered(t, h, nil)
-		h.tell(t, muster.Running, said(s, muster.ServiceFailed, muster.HealthBad))
+		h.tell(t, model.Running, said(s, model.ServiceFailed, model.HealthBad))
 		time.Sleep(2 * time.Second)
-		c := h.condition(muster.FailedService)
+		c := h.condition(model.FailedService)
 		if c == nil || c.Object != string(s.ID) || !strings.Contains(c.Message, "muster why "+string(s.ID)) {
 			t.Errorf("the condition is %+v", c)
 		}
-		if health := h.Seen(ctx).ClusterHealth(); health.Status != muster.ClusterHealthy || len(health.NodeConditions) != 1 {
+		if health := h.Seen(ctx).ClusterHealth(); health.Status != model.ClusterHealthy || len(health.NodeConditions) != 1 {
 			t.Errorf("the cluster is %s with %+v", health.Status, health.NodeConditions)
 		}
-		h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+		h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 		time.Sleep(2 * time.Second)
-		if c := h.condition(muster.FailedService); c != nil {
+		if c := h.condition(model.FailedService); c != nil {
 			t.Errorf("once it runs: %+v", c)
 		}
 	})

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/liveness"
 	"github.com/muster-cloud/muster/registry/scheduler"
 )
@@ -23,8 +23,8 @@ const (
 	DefaultKeepChangesFor  = 72 * time.Hour
 	DefaultFlushInterval   = time.Minute
 	DefaultTombstone       = 72 * time.Hour
-	DefaultPublishFrom     = muster.DefaultPortFrom
-	DefaultPublishTo       = muster.DefaultPortTo
+	DefaultPublishFrom     = model.DefaultPortFrom
+	DefaultPublishTo       = model.DefaultPortTo
 	DefaultKeepAudit       = 90 * 24 * time.Hour
 	DefaultLogReaders      = 256
 	DefaultLogReadersNode  = 16
@@ -109,12 +109,12 @@ func (o Options) Validate() error {
 		return err
 	}
 	if n := o.InstanceNetwork; !n.Addr().Is4() || n.Bits() > 24 || n != n.Masked() {
-		return muster.InvalidField("instance-network",
+		return model.InvalidField("instance-network",
 			"%s is not an IPv4 network of at least a /24 with all host bits zero; use for example %s",
 			n, DefaultInstanceNetwork)
 	}
 	if o.PublishFrom > o.PublishTo || o.PublishTo > 65535 {
-		return muster.InvalidField("publish-to",
+		return model.InvalidField("publish-to",
 			"%d to %d is not a range of ports; use numbers up to 65535, the lower one as publish-from",
 			o.PublishFrom, o.PublishTo)
 	}

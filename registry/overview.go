@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -24,7 +24,7 @@ const (
 // sharedSurvey is the result of judging all objects of a view.
 type sharedSurvey struct {
 	explain.Survey
-	cursor muster.Cursor
+	cursor model.Cursor
 	at     time.Time // with its monotonic part
 	rest   time.Duration
 }
@@ -57,36 +57,36 @@ func (r *Registry) recentSurvey(ctx context.Context, patient bool) *sharedSurvey
 func (r *Registry) newSurvey(ctx context.Context) *sharedSurvey {
 	began, e := time.Now(), r.explainer(ctx, false)
 	s := &sharedSurvey{Survey: e.Survey(r.opts.Scheduler.Total), at: time.Now()}
-	s.cursor = muster.Cursor{Epoch: e.View.Meta().Epoch, Position: e.View.Head()}
+	s.cursor = model.Cursor{Epoch: e.View.Meta().Epoch, Position: e.View.Head()}
 	s.rest = min(max(surveyRest*s.at.Sub(began), shortestRest), longestRest)
 	return s
 }
 
 type summaryKey struct {
-	kind muster.ChangeKind
+	kind model.ChangeKind
 	id   string
 }
 
 // overviewer sends the overview to one subscriber.
 type overviewer struct {
 	r      *Registry
-	yield  func(*muster.Overview) error
-	sent   map[summaryKey]*muster.Summary
-	why    *muster.Why
-	cursor muster.Cursor
+	yield  func(*model.Overview) error
+	sent   map[summaryKey]*model.Summary
+	why    *model.Why
+	cursor model.Cursor
 }
 
 // Overview calls yield with the summaries of all objects, and then with the changed ones, until ctx ends or yield
 // fails. It also passes every change after a cursor, or from now on. For a past state it returns after the first list.
-func (r *Registry) Overview(ctx context.Context, after *muster.Cursor, yield func(*muster.Overview) error) error {
+func (r *Registry) Overview(ctx context.Context, after *model.Cursor, yield func(*model.Overview) error) error {
 	o := &overviewer{r: r, yield: yield}
 	s := r.recentSurvey(ctx, false)
-	first := &muster.Overview{Reset: true}
+	first := &model.Overview{Reset: true}
 	if o.cursor = s.cursor; after != nil && r.past == nil {
 		switch _, err := r.Hub.Check(ctx, *after); {
 		case err == nil:
 			o.cursor = *after
-		case muster.CodeOf(err) == muster.Compacted:
+		case model.CodeOf(err) == model.Compacted:
 			first.Gap = true
 		default:
 			return err
@@ -108,14 +108,14 @@ func (r *Registry) Overview(ctx context.Context, after *muster.Cursor, yield fun
 			}
 		}
 		s = r.recentSurvey(ctx, true)
-		if err := o.send(ctx, s, &muster.Overview{}); err != nil {
+		if err := o.send(ctx, s, &model.Overview{}); err != nil {
 			return err
 		}
 	}
 }
 
 // send yields what differs in a survey, and the changes up to it. It yields nothing when there is neither.
-func (o *overviewer) send(ctx context.Context, s *sharedSurvey, e *muster.Overview) error {
+func (o *overviewer) send(ctx context.Context, s *sharedSurvey, e *model.Overview) error {
 	updated, removed := o.compare(s)
 	for len(updated)+len(removed) > overviewPart {
 		e.Updated, updated = cut(updated, overviewPart)
@@ -123,7 +123,7 @@ func (o *overviewer) send(ctx context.Context, s *sharedSurvey, e *muster.Overvi
 		if err := o.emit(e); err != nil {
 			return err
 		}
-		e = &muster.Overview{}
+		e = &model.Overview{}
 	}
 	e.Updated, e.Removed = updated, removed
 	if !reflect.DeepEqual(o.why, s.Why) {
@@ -140,7 +140,7 @@ func (o *overviewer) send(ctx context.Context, s *sharedSurvey, e *muster.Overvi
 				return err
 			}
 		}
-		if e = (&muster.Overview{}); !more {
+		if e = (&model.Overview{}); !more {
 			return nil
 		}
 	}
@@ -151,14 +151,14 @@ func cut[T any](list []T, n int) (head, rest []T) {
 	return list[:n], list[n:]
 }
 
-func (o *overviewer) emit(e *muster.Overview) error {
+func (o *overviewer) emit(e *model.Overview) error {
 	e.At = state.Stamp(o.r.opts.Now())
 	return o.yield(e)
 }
 
 // compare returns the summaries that have changed since they were sent, and the ones whose objects are gone.
-func (o *overviewer) compare(s *sharedSurvey) (updated, removed []*muster.Summary) {
-	next := make(map[summaryKey]*muster.Summary, len(s.Summaries))
+func (o *overviewer) compare(s *sharedSurvey) (updated, removed []*model.Summary) {
+	next := make(map[summaryKey]*model.Summary, len(s.Summaries))
 	kept := 0
 	for _, now := range s.Summaries {
 		key := summaryKey{now.Kind, now.ID}
@@ -182,16 +182,16 @@ func (o *overviewer) compare(s *sharedSurvey) (updated, removed []*muster.Summar
 }
 
 // changes adds the next changes up to a survey to an event, and reports whether more follow.
-func (o *overviewer) changes(ctx context.Context, s *sharedSurvey, e *muster.Overview) (more bool, err error) {
+func (o *overviewer) changes(ctx context.Context, s *sharedSurvey, e *model.Overview) (more bool, err error) {
 	behind := s.cursor.Revision - o.cursor.Revision
 	if s.cursor.Epoch == o.cursor.Epoch && behind <= 0 {
 		return false, nil
 	}
-	var changes []*muster.Change
+	var changes []*model.Change
 	if s.cursor.Epoch == o.cursor.Epoch {
 		changes, _, err = o.r.Hub.After(ctx, o.cursor.Revision, int(min(behind, overviewPart)))
 	}
-	if s.cursor.Epoch != o.cursor.Epoch || muster.CodeOf(err) == muster.Compacted {
+	if s.cursor.Epoch != o.cursor.Epoch || model.CodeOf(err) == model.Compacted {
 		o.cursor, e.Gap = s.cursor, true
 		return false, nil
 	}
@@ -200,8 +200,8 @@ func (o *overviewer) changes(ctx context.Context, s *sharedSurvey, e *muster.Ove
 	}
 	o.cursor = changes[len(changes)-1].Cursor()
 	scope, v := state.ScopeOf(ctx), o.r.View()
-	e.AccessChanged = muster.PrincipalOf(ctx).Role == muster.Admin &&
-		slices.ContainsFunc(changes, (*muster.Change).Internal)
+	e.AccessChanged = model.PrincipalOf(ctx).Role == model.Admin &&
+		slices.ContainsFunc(changes, (*model.Change).Internal)
 	for _, c := range changes {
 		if scope.SeesChange(v, c) {
 			e.Changes = append(e.Changes, c)

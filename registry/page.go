@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // edge returns the cursor of a list element with this sort key.
@@ -18,7 +18,7 @@ func parseEdge(s *string, ofList func(key string) bool) (string, error) {
 		return "", nil
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(*s)
-	if err != nil || len(b) == 0 || len(b) > 2*muster.MaxNameBytes || !ofList(string(b)) {
+	if err != nil || len(b) == 0 || len(b) > 2*model.MaxNameBytes || !ofList(string(b)) {
 		return "", notACursor()
 	}
 	return string(b), nil
@@ -35,7 +35,7 @@ const (
 func parseNamedEdge(s *string, prefix string, exists func(name string) bool) (string, error) {
 	key, err := parseEdge(s, func(key string) bool {
 		name, prefixed := strings.CutPrefix(key, prefix)
-		return muster.CheckName("after", name) == nil && (prefixed || exists(name))
+		return model.CheckName("after", name) == nil && (prefixed || exists(name))
 	})
 	return strings.TrimPrefix(key, prefix), err
 }
@@ -54,12 +54,12 @@ func parseLongEdge(s *string, prefix string) (string, error) {
 }
 
 func notACursor() error {
-	return muster.InvalidField("after", "it is not a cursor of this list; pass the cursor of an edge unchanged")
+	return model.InvalidField("after", "it is not a cursor of this list; pass the cursor of an edge unchanged")
 }
 
 func isVolumeKey(key string) bool {
 	name, node, _ := strings.Cut(key, "/")
-	return muster.CheckName("after", name) == nil && muster.CheckName("after", node) == nil
+	return model.CheckName("after", name) == nil && model.CheckName("after", node) == nil
 }
 
 func isAuditKey(key string) bool {
@@ -69,8 +69,8 @@ func isAuditKey(key string) bool {
 
 // take returns the first page of `all`, with at most limit elements. `after` is the key that the previous page ended
 // with, or "".
-func take[T any](all iter.Seq[T], limit int, after string, key func(T) string) ([]T, *muster.PageInfo) {
-	info := &muster.PageInfo{HasPreviousPage: after != ""}
+func take[T any](all iter.Seq[T], limit int, after string, key func(T) string) ([]T, *model.PageInfo) {
+	info := &model.PageInfo{HasPreviousPage: after != ""}
 	var page []T
 	for object := range all {
 		if len(page) == limit {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -14,31 +14,31 @@ import (
 type Archive interface {
 	// PositionAtTime returns the position of the newest change that is not later than a time. COMPACTED: the log begins
 	// later.
-	PositionAtTime(ctx context.Context, at time.Time) (muster.Position, error)
+	PositionAtTime(ctx context.Context, at time.Time) (model.Position, error)
 	// NewestChanges returns the newest change up to a revision of each object that existed then, without internal
 	// ones. COMPACTED: the revision is below the floor.
-	NewestChanges(ctx context.Context, revision int64) ([]*muster.Change, error)
+	NewestChanges(ctx context.Context, revision int64) ([]*model.Change, error)
 	// ChangesBefore returns up to limit changes below a revision, newest first, without internal ones.
-	ChangesBefore(ctx context.Context, f muster.TimelineFilter, before int64, limit int) ([]*muster.Change, error)
+	ChangesBefore(ctx context.Context, f model.TimelineFilter, before int64, limit int) ([]*model.Change, error)
 	// AuditMatching returns up to limit audit entries below an id, newest first. targets replaces f.ObjectID.
 	AuditMatching(
-		ctx context.Context, f muster.TimelineFilter, targets []string, before int64, limit int,
-	) ([]*muster.AuditEntry, error)
+		ctx context.Context, f model.TimelineFilter, targets []string, before int64, limit int,
+	) ([]*model.AuditEntry, error)
 }
 
 func (r *Registry) archive() (Archive, error) {
 	if a, ok := r.History.(Archive); ok {
 		return a, nil
 	}
-	return nil, muster.Errorf(muster.Invalid, "the store of this server cannot read its change log by time")
+	return nil, model.Errorf(model.Invalid, "the store of this server cannot read its change log by time")
 }
 
 // past is the state at a position of the change log.
 type past struct {
-	cursor  muster.Cursor
-	at      time.Time                 // of its newest change
-	newest  map[string]*muster.Change // by object
-	commits *state.Committer          // never runs
+	cursor  model.Cursor
+	at      time.Time                // of its newest change
+	newest  map[string]*model.Change // by object
+	commits *state.Committer         // never runs
 	loaded  time.Time
 }
 
@@ -52,7 +52,7 @@ type pasts struct {
 	recent  []*past
 }
 
-func (p *pasts) find(c muster.Cursor) *past {
+func (p *pasts) find(c model.Cursor) *past {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if k := slices.IndexFunc(p.recent, func(o *past) bool { return o.cursor == c }); k >= 0 {
@@ -77,7 +77,7 @@ func (p *pasts) expire() {
 // StateAt returns a registry that answers queries with the objects of a past moment. It must not be used for mutations
 // or for subscriptions to changes. It lacks what the change log lacks: secrets, output, heartbeats, and conditions that
 // are not stored. COMPACTED: the change log no longer has that moment.
-func (r *Registry) StateAt(ctx context.Context, m muster.Moment) (*Registry, error) {
+func (r *Registry) StateAt(ctx context.Context, m model.Moment) (*Registry, error) {
 	p, err := r.pastAt(ctx, "", m)
 	if err != nil {
 		return nil, err
@@ -99,15 +99,15 @@ func earlier(a, b time.Time) time.Time {
 }
 
 // pastAt loads the state at a moment. field names the moment in errors.
-func (r *Registry) pastAt(ctx context.Context, field string, m muster.Moment) (*past, error) {
+func (r *Registry) pastAt(ctx context.Context, field string, m model.Moment) (*past, error) {
 	archive, err := r.archive()
 	if err != nil {
 		return nil, err
 	}
-	cursor := muster.Cursor{Epoch: r.View().Meta().Epoch}
+	cursor := model.Cursor{Epoch: r.View().Meta().Epoch}
 	switch {
 	case (m.Cursor == nil) == (m.Time == nil):
-		return nil, muster.InvalidField(field+"time", "give either a time or a cursor")
+		return nil, model.InvalidField(field+"time", "give either a time or a cursor")
 	case m.Cursor != nil:
 		cursor.Position, err = r.Hub.Check(ctx, *m.Cursor)
 	default:
@@ -123,7 +123,7 @@ func (r *Registry) pastAt(ctx context.Context, field string, m muster.Moment) (*
 	case r.pasts.loading <- struct{}{}:
 		defer func() { <-r.pasts.loading }()
 	case <-ctx.Done():
-		return nil, muster.Errorf(muster.Unavailable, "the server is busy with other past states: %w", ctx.Err())
+		return nil, model.Errorf(model.Unavailable, "the server is busy with other past states: %w", ctx.Err())
 	}
 	if p := r.pasts.find(cursor); p != nil {
 		return p, nil
@@ -140,9 +140,9 @@ func (r *Registry) pastAt(ctx context.Context, field string, m muster.Moment) (*
 }
 
 // rebuild makes a state from the newest changes of its objects.
-func (r *Registry) rebuild(cursor muster.Cursor, changes []*muster.Change) (*past, error) {
-	p := &past{cursor: cursor, newest: make(map[string]*muster.Change, len(changes))}
-	s := &muster.State{ClusterUID: r.View().Meta().ClusterUID, Epoch: cursor.Epoch, Head: cursor.Position}
+func (r *Registry) rebuild(cursor model.Cursor, changes []*model.Change) (*past, error) {
+	p := &past{cursor: cursor, newest: make(map[string]*model.Change, len(changes))}
+	s := &model.State{ClusterUID: r.View().Meta().ClusterUID, Epoch: cursor.Epoch, Head: cursor.Position}
 	for _, c := range changes {
 		p.newest[c.ObjectID], p.at = c, later(p.at, c.At)
 		state.Add(s, c)
@@ -152,19 +152,19 @@ func (r *Registry) rebuild(cursor muster.Cursor, changes []*muster.Change) (*pas
 }
 
 // Moment returns the position and the time of the registry's state.
-func (r *Registry) Moment() (muster.Cursor, time.Time) {
+func (r *Registry) Moment() (model.Cursor, time.Time) {
 	m := r.View().Meta()
-	return muster.Cursor{Epoch: m.Epoch, Position: m.Head}, r.opts.Now()
+	return model.Cursor{Epoch: m.Epoch, Position: m.Head}, r.opts.Now()
 }
 
 // IsPast reports whether the registry is a result of StateAt.
 func (r *Registry) IsPast() bool { return r.past != nil }
 
 // ChangesOf returns the n newest changes of an object up to a revision, newest first.
-func (r *Registry) ChangesOf(ctx context.Context, objectID string, until int64, n int) ([]*muster.Change, error) {
+func (r *Registry) ChangesOf(ctx context.Context, objectID string, until int64, n int) ([]*model.Change, error) {
 	archive, err := r.archive()
 	if err != nil {
 		return nil, err
 	}
-	return archive.ChangesBefore(ctx, muster.TimelineFilter{ObjectID: &objectID}, until+1, n)
+	return archive.ChangesBefore(ctx, model.TimelineFilter{ObjectID: &objectID}, until+1, n)
 }

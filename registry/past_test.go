@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -44,7 +44,7 @@ func objects(t *testing.T, r *registry.Registry) map[string]string {
 }
 
 type remembered struct {
-	cursor  muster.Cursor
+	cursor  model.Cursor
 	at      time.Time
 	objects map[string]string
 }
@@ -64,7 +64,7 @@ func (f *farm) live(t *testing.T) (states []remembered) {
 	}
 	in := webApp(3)
 	for release := range 2 {
-		in.Env = muster.Map{"PASSWORD": fmt.Sprint(pastSecret, release)}
+		in.Env = model.Map{"PASSWORD": fmt.Sprint(pastSecret, release)}
 		f.deployApp(in)
 		pass(25)
 	}
@@ -84,7 +84,7 @@ func TestStateAt_IsWhatWasAndHasNoSecret(t *testing.T) {
 			t.Fatalf("only %d states differ", len(states))
 		}
 		for _, was := range states {
-			for _, m := range []muster.Moment{{Cursor: &was.cursor}, {Time: &was.at}} {
+			for _, m := range []model.Moment{{Cursor: &was.cursor}, {Time: &was.at}} {
 				then, err := f.StateAt(ctx, m)
 				if err != nil {
 					t.Fatal(err)
@@ -99,21 +99,21 @@ func TestStateAt_IsWhatWasAndHasNoSecret(t *testing.T) {
 		}
 
 		middle := states[len(states)/2]
-		retention := muster.Retention{Keep: int(f.View().Head().Revision - middle.cursor.Revision), Raise: f.Hub.SetFloor}
+		retention := model.Retention{Keep: int(f.View().Head().Revision - middle.cursor.Revision), Raise: f.Hub.SetFloor}
 		if _, deleted, err := f.store.Compact(ctx, retention); err != nil || deleted == 0 {
 			t.Fatal(deleted, err)
 		}
-		then, err := f.StateAt(ctx, muster.Moment{Cursor: &middle.cursor})
+		then, err := f.StateAt(ctx, model.Moment{Cursor: &middle.cursor})
 		if err != nil {
 			t.Fatal(err)
 		}
 		same(t, "the objects at the floor", middle.objects, objects(t, then))
-		for _, m := range []muster.Moment{{Cursor: &states[0].cursor}, {Time: &states[0].at}} {
+		for _, m := range []model.Moment{{Cursor: &states[0].cursor}, {Time: &states[0].at}} {
 			_, err := f.StateAt(ctx, m)
-			wantCode(t, err, muster.Compacted)
+			wantCode(t, err, model.Compacted)
 		}
-		_, err = f.StateAt(ctx, muster.Moment{})
-		wantCode(t, err, muster.Invalid)
+		_, err = f.StateAt(ctx, model.Moment{})
+		wantCode(t, err, model.Invalid)
 	})
 }
 
@@ -121,22 +121,22 @@ func TestDifference_ListsWhatDiffers(t *testing.T) {
 	inFarm(t, []int{4096, 4096, 4096}, func(t *testing.T, f *farm) {
 		states := f.live(t)
 		from, to := states[len(states)/4], states[len(states)-1]
-		want, got := map[string]muster.DifferenceKind{}, map[string]muster.DifferenceKind{}
+		want, got := map[string]model.DifferenceKind{}, map[string]model.DifferenceKind{}
 		for id, after := range to.objects {
 			if before, existed := from.objects[id]; !existed {
-				want[id] = muster.DifferenceAdded
+				want[id] = model.DifferenceAdded
 			} else if before != after {
-				want[id] = muster.DifferenceChanged
+				want[id] = model.DifferenceChanged
 			}
 		}
 		for id := range from.objects {
 			if to.objects[id] == "" {
-				want[id] = muster.DifferenceDeleted
+				want[id] = model.DifferenceDeleted
 			}
 		}
-		var fields []muster.FieldChange
-		for page := (muster.PageInput{First: new(2)}); ; {
-			c, err := f.Difference(ctx, muster.Moment{Cursor: &from.cursor}, nil, page)
+		var fields []model.FieldChange
+		for page := (model.PageInput{First: new(2)}); ; {
+			c, err := f.Difference(ctx, model.Moment{Cursor: &from.cursor}, nil, page)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -145,7 +145,7 @@ func TestDifference_ListsWhatDiffers(t *testing.T) {
 				if change == nil {
 					change = e.Node.Before
 				}
-				if change.Kind != muster.KindRegistration {
+				if change.Kind != model.KindRegistration {
 					got[change.ObjectID], fields = e.Node.Kind, append(fields, e.Node.Fields...)
 				}
 			}
@@ -154,9 +154,9 @@ func TestDifference_ListsWhatDiffers(t *testing.T) {
 			}
 		}
 		// A node whose desired revision alone has changed does not differ.
-		maps.DeleteFunc(want, func(id string, _ muster.DifferenceKind) bool { return strings.HasPrefix(id, "n-") && got[id] == "" })
+		maps.DeleteFunc(want, func(id string, _ model.DifferenceKind) bool { return strings.HasPrefix(id, "n-") && got[id] == "" })
 		same(t, "the differences", want, got)
-		if !slices.Contains(fields, muster.FieldChange{Field: "status", From: "HEALTHY", To: "UNHEALTHY"}) {
+		if !slices.Contains(fields, model.FieldChange{Field: "status", From: "HEALTHY", To: "UNHEALTHY"}) {
 			t.Errorf("the silent node is not among %v", fields)
 		}
 	})
@@ -165,16 +165,16 @@ func TestDifference_ListsWhatDiffers(t *testing.T) {
 func TestTimeline_MergesChangesAndAudit(t *testing.T) {
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		for k := range 7 {
-			by := muster.Local()
+			by := model.Local()
 			by.Action = "cordonNode"
-			if _, _, err := f.LabelNode(muster.WithPrincipal(ctx, by), muster.LabelInput{ID: "n1", Set: muster.Map{"k": fmt.Sprint(k)}}); err != nil {
+			if _, _, err := f.LabelNode(model.WithPrincipal(ctx, by), model.LabelInput{ID: "n1", Set: model.Map{"k": fmt.Sprint(k)}}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
 		}
-		read := func(ctx context.Context, filter muster.TimelineFilter) (kinds string) {
+		read := func(ctx context.Context, filter model.TimelineFilter) (kinds string) {
 			var last time.Time
-			for page := (muster.PageInput{First: new(3)}); ; {
+			for page := (model.PageInput{First: new(3)}); ; {
 				c, err := f.Timeline(ctx, &filter, page)
 				if err != nil {
 					t.Fatal(err)
@@ -190,14 +190,14 @@ func TestTimeline_MergesChangesAndAudit(t *testing.T) {
 				}
 			}
 		}
-		viewer := muster.WithPrincipal(ctx, muster.Principal{Name: "v", Role: muster.Viewer})
+		viewer := model.WithPrincipal(ctx, model.Principal{Name: "v", Role: model.Viewer})
 		since, until := time.Now().Add(-3*time.Second), time.Now().Add(-2*time.Second)
-		same(t, "all", "cacacacacacacca", read(ctx, muster.TimelineFilter{ObjectID: new("n1")}))
-		same(t, "of a viewer", "cccccccc", read(viewer, muster.TimelineFilter{}))
-		same(t, "two seconds", "caca", read(ctx, muster.TimelineFilter{Since: &since, Until: &until}))
-		same(t, "by text", "aaaaaaa", read(ctx, muster.TimelineFilter{Text: new("CORDONnode")}))
-		same(t, "by a wildcard of SQL", "", read(ctx, muster.TimelineFilter{Text: new("%")}))
-		same(t, "by kind", "", read(ctx, muster.TimelineFilter{Kinds: []muster.ChangeKind{muster.KindApp}}))
+		same(t, "all", "cacacacacacacca", read(ctx, model.TimelineFilter{ObjectID: new("n1")}))
+		same(t, "of a viewer", "cccccccc", read(viewer, model.TimelineFilter{}))
+		same(t, "two seconds", "caca", read(ctx, model.TimelineFilter{Since: &since, Until: &until}))
+		same(t, "by text", "aaaaaaa", read(ctx, model.TimelineFilter{Text: new("CORDONnode")}))
+		same(t, "by a wildcard of SQL", "", read(ctx, model.TimelineFilter{Text: new("%")}))
+		same(t, "by kind", "", read(ctx, model.TimelineFilter{Kinds: []model.ChangeKind{model.KindApp}}))
 	})
 }
 
@@ -205,17 +205,17 @@ func TestTimeline_MergesChangesAndAudit(t *testing.T) {
 func TestOverview_MirrorsTheCluster(t *testing.T) {
 	inFarm(t, []int{4096, 4096, 4096}, func(t *testing.T, f *farm) {
 		type mirror struct {
-			lines     map[string]muster.Summary
+			lines     map[string]model.Summary
 			revisions []int64
-			cursor    *muster.Cursor
+			cursor    *model.Cursor
 			states    map[string]bool
 			events    int
 		}
 		follow := func(m *mirror) (stop func()) {
 			ctx, cancel := context.WithCancel(ctx)
-			go f.Overview(ctx, m.cursor, func(e *muster.Overview) error {
+			go f.Overview(ctx, m.cursor, func(e *model.Overview) error {
 				if m.events++; e.Reset {
-					m.lines = map[string]muster.Summary{}
+					m.lines = map[string]model.Summary{}
 				}
 				for _, line := range e.Updated {
 					m.lines[line.ID], m.states[line.State] = *line, true
@@ -237,7 +237,7 @@ func TestOverview_MirrorsTheCluster(t *testing.T) {
 		f.pass(time.Minute)
 		same(t, "the events of an idle cluster", 1, old.events)
 		stop()
-		f.launch(t, launch(muster.Nano))
+		f.launch(t, launch(model.Nano))
 		defer follow(old)()
 		f.live(t)
 		f.pass(2 * time.Second)
@@ -258,12 +258,12 @@ func TestUsageHistory_SumsReplicasAndChangesNothing(t *testing.T) {
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		f.runs(webApp(2))
 		n, head := f.nodes[0], f.View().Head()
-		used := &muster.UsageInput{CPUPercent: 90, MemoryMB: 700}
+		used := &model.UsageInput{CPUPercent: 90, MemoryMB: 700}
 		for i := range f.View().Instances() {
-			used.Machines = append(used.Machines, muster.MachineUsageInput{Machine: i.Machine, CPUPercent: 20, MemoryMB: 50})
+			used.Machines = append(used.Machines, model.MachineUsageInput{Machine: i.Machine, CPUPercent: 20, MemoryMB: 50})
 		}
 		for range 6 {
-			if _, err := f.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation, Usage: used}); err != nil {
+			if _, err := f.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation, Usage: used}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(10 * time.Second)
@@ -276,6 +276,6 @@ func TestUsageHistory_SumsReplicasAndChangesNothing(t *testing.T) {
 		}
 		same(t, "the head", head, f.View().Head())
 		_, err := f.UsageHistory(ctx, "n1", 25*time.Hour)
-		wantCode(t, err, muster.Invalid)
+		wantCode(t, err, model.Invalid)
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // peersTag returns a tag that changes whenever a node's list of peers does.
@@ -15,13 +15,13 @@ func (r *Registry) peersTag(v View) string {
 
 // Peers returns the other nodes and the networks of their instances. UNKNOWN_NODE: the agent must register again;
 // SUPERSEDED: it must stop.
-func (r *Registry) Peers(ctx context.Context, uid muster.NodeUID, incarnation int64) (*muster.Peers, error) {
+func (r *Registry) Peers(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Peers, error) {
 	v := r.View()
 	own, err := r.speaker(ctx, v, uid, incarnation)
 	if err != nil {
 		return nil, err
 	}
-	p := &muster.Peers{Tag: r.peersTag(v), Network: r.opts.InstanceNetwork.String(), Subnet: own.Subnet, Nodes: []*muster.Peer{}}
+	p := &model.Peers{Tag: r.peersTag(v), Network: r.opts.InstanceNetwork.String(), Subnet: own.Subnet, Nodes: []*model.Peer{}}
 	for n := range v.LiveNodes() {
 		if n.UID != uid {
 			p.Nodes = append(p.Nodes, peerOf(n))
@@ -32,7 +32,7 @@ func (r *Registry) Peers(ctx context.Context, uid muster.NodeUID, incarnation in
 
 // PeerChanges returns how the peers of a node have changed since an earlier tag, or all peers when the server does not
 // know that tag. UNKNOWN_NODE: register again; SUPERSEDED: stop.
-func (r *Registry) PeerChanges(ctx context.Context, uid muster.NodeUID, incarnation int64, since string) (*muster.PeerChanges, error) {
+func (r *Registry) PeerChanges(ctx context.Context, uid model.NodeUID, incarnation int64, since string) (*model.PeerChanges, error) {
 	own, err := r.speaker(ctx, r.View(), uid, incarnation)
 	if err != nil {
 		return nil, err
@@ -43,9 +43,9 @@ func (r *Registry) PeerChanges(ctx context.Context, uid muster.NodeUID, incarnat
 		if err != nil {
 			return nil, err
 		}
-		return &muster.PeerChanges{Tag: all.Tag, Network: all.Network, Subnet: all.Subnet, Complete: true, Nodes: all.Nodes, Gone: []muster.NodeID{}}, nil
+		return &model.PeerChanges{Tag: all.Tag, Network: all.Network, Subnet: all.Subnet, Complete: true, Nodes: all.Nodes, Gone: []model.NodeID{}}, nil
 	}
-	c := &muster.PeerChanges{Tag: tag, Network: r.opts.InstanceNetwork.String(), Subnet: own.Subnet}
+	c := &model.PeerChanges{Tag: tag, Network: r.opts.InstanceNetwork.String(), Subnet: own.Subnet}
 	c.Nodes, c.Gone = difference(changes, uid)
 	return c, nil
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -66,8 +66,8 @@ func (l *peerLog) since(tag string) (changes []peerEntry, newest string, ok bool
 }
 
 // difference reduces changes to the last state of each peer of the node uid.
-func difference(changes []peerEntry, uid muster.NodeUID) (nodes []*muster.Peer, gone []muster.NodeID) {
-	last := map[muster.NodeID]*muster.Peer{} // nil: gone
+func difference(changes []peerEntry, uid model.NodeUID) (nodes []*model.Peer, gone []model.NodeID) {
+	last := map[model.NodeID]*model.Peer{} // nil: gone
 	for _, c := range changes {
 		if c.Before != nil && c.Before.UID != uid {
 			last[c.Before.ID] = nil
@@ -76,7 +76,7 @@ func difference(changes []peerEntry, uid muster.NodeUID) (nodes []*muster.Peer, 
 			last[c.After.ID] = peerOf(c.After)
 		}
 	}
-	nodes, gone = []*muster.Peer{}, []muster.NodeID{}
+	nodes, gone = []*model.Peer{}, []model.NodeID{}
 	for _, id := range slices.Sorted(maps.Keys(last)) {
 		if last[id] == nil {
 			gone = append(gone, id)
@@ -87,6 +87,6 @@ func difference(changes []peerEntry, uid muster.NodeUID) (nodes []*muster.Peer, 
 	return nodes, gone
 }
 
-func peerOf(n *muster.Node) *muster.Peer {
-	return &muster.Peer{ID: n.ID, Addr: n.Addr, Subnet: n.Subnet}
+func peerOf(n *model.Node) *model.Peer {
+	return &model.Peer{ID: n.ID, Addr: n.Addr, Subnet: n.Subnet}
 }

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestPeerChanges_AddUp has agents follow the peers by differences while nodes join, move, leave and return.
@@ -14,8 +14,8 @@ func TestPeerChanges_AddUp(t *testing.T) {
 	for seed := range uint64(5) {
 		dice := rand.New(rand.NewPCG(seed, 0))
 		w := open(t, setup{})
-		known := map[string]*muster.Peers{} // of each agent
-		nodes := map[string]*muster.Node{}
+		known := map[string]*model.Peers{} // of each agent
+		nodes := map[string]*model.Node{}
 		whole, parts := 0, 0
 		for step := range 150 {
 			id := fmt.Sprintf("n%d", dice.IntN(12))

@@ -5,13 +5,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // peersTag is what the answer to a node's beat says.
-func (w *world) peersTag(t *testing.T, n *muster.Node) string {
+func (w *world) peersTag(t *testing.T, n *model.Node) string {
 	t.Helper()
-	beat, err := w.Heartbeat(t.Context(), muster.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation})
+	beat, err := w.Heartbeat(t.Context(), model.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,8 +28,8 @@ func TestPeers_TagMovesWithThePeersOnly(t *testing.T) {
 	if both == alone || both != w.peersTag(t, b) {
 		t.Errorf("the tag is %s with one node, %s with two, and %s as b is told", alone, both, w.peersTag(t, b))
 	}
-	i := w.launch(t, muster.LaunchInstanceInput{Type: muster.Nano, Image: "minimal"})
-	w.report(t, b, 1, map[muster.InstanceID]muster.InstanceStatus{})
+	i := w.launch(t, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal"})
+	w.report(t, b, 1, map[model.InstanceID]model.InstanceStatus{})
 	if _, _, err := w.CordonNode(t.Context(), "b", "to be left alone"); err != nil {
 		t.Fatal(err)
 	}
@@ -43,12 +43,12 @@ func TestPeers_TagMovesWithThePeersOnly(t *testing.T) {
 		t.Errorf("the tag went from %s to %s with a restart", both, now)
 	}
 	got, err := w.Peers(t.Context(), a.UID, a.Incarnation)
-	want := &muster.Peers{Tag: both, Network: "10.213.0.0/16", Subnet: a.Subnet, Nodes: []*muster.Peer{{ID: "b", Addr: b.Addr, Subnet: b.Subnet}}}
+	want := &model.Peers{Tag: both, Network: "10.213.0.0/16", Subnet: a.Subnet, Nodes: []*model.Peer{{ID: "b", Addr: b.Addr, Subnet: b.Subnet}}}
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Error(diff, err)
 	}
 
-	moved := muster.RegisterNodeInput{ID: "b", UID: &b.UID, Addr: "192.0.2.99", Port: b.Port, Role: b.Role, CPUCount: 4, MemoryMB: 4096, Incarnation: b.Incarnation + 1}
+	moved := model.RegisterNodeInput{ID: "b", UID: &b.UID, Addr: "192.0.2.99", Port: b.Port, Role: b.Role, CPUCount: 4, MemoryMB: 4096, Incarnation: b.Incarnation + 1}
 	if _, err := w.RegisterNode(t.Context(), moved); err != nil {
 		t.Fatal(err)
 	}
@@ -70,15 +70,15 @@ func TestPeers_RefusesOtherAgents(t *testing.T) {
 	w := open(t, setup{})
 	a := w.join(t, "a", 4, 4096)
 	for name, c := range map[string]struct {
-		uid         muster.NodeUID
+		uid         model.NodeUID
 		incarnation int64
-		want        muster.Code
+		want        model.Code
 	}{
-		"a stranger":     {"n-none", 1, muster.UnknownNode},
-		"a later start":  {a.UID, a.Incarnation + 1, muster.UnknownNode},
-		"an older start": {a.UID, a.Incarnation - 1, muster.Superseded},
+		"a stranger":     {"n-none", 1, model.UnknownNode},
+		"a later start":  {a.UID, a.Incarnation + 1, model.UnknownNode},
+		"an older start": {a.UID, a.Incarnation - 1, model.Superseded},
 	} {
-		if _, err := w.Peers(t.Context(), c.uid, c.incarnation); muster.CodeOf(err) != c.want {
+		if _, err := w.Peers(t.Context(), c.uid, c.incarnation); model.CodeOf(err) != c.want {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}

@@ -1,22 +1,22 @@
 package registry
 
 import (
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/scheduler"
 )
 
 // PendingBecause returns why each node refuses a waiting instance now, in order of the nodes' ids and limited to
 // `first` nodes in the caller's scope. It returns nil when the instance does not wait, and an empty list just before it
 // is placed.
-func (s Seen) PendingBecause(i *muster.Instance, first *int) ([]*muster.Refusal, error) {
-	limit, err := muster.PageInput{First: first}.Limit()
-	if err != nil || i.Status != muster.Pending {
+func (s Seen) PendingBecause(i *model.Instance, first *int) ([]*model.Refusal, error) {
+	limit, err := model.PageInput{First: first}.Limit()
+	if err != nil || i.Status != model.Pending {
 		return nil, err
 	}
 	v := s.view()
 	need := need(v, i)
 	ports := need.Refuse
-	need.Refuse = func(n *muster.Node) string {
+	need.Refuse = func(n *model.Node) string {
 		if ports != nil {
 			if reason := ports(n); reason != "" {
 				return reason
@@ -27,7 +27,7 @@ func (s Seen) PendingBecause(i *muster.Instance, first *int) ([]*muster.Refusal,
 		}
 		return ""
 	}
-	out := []*muster.Refusal{}
+	out := []*model.Refusal{}
 	for refusal := range scheduler.Refusals(need, candidates(v), s.r.opts.Scheduler) {
 		if out = append(out, &refusal); len(out) == limit {
 			break

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/scheduler"
 )
@@ -28,7 +28,7 @@ func candidates(v View) iter.Seq[scheduler.Candidate] {
 	}
 }
 
-func ask(i *muster.Instance) scheduler.Ask {
+func ask(i *model.Instance) scheduler.Ask {
 	return scheduler.Ask{
 		CPUPercent: i.CPULimit, MemoryMB: i.MemLimitMB, Image: i.BaseImage, Digest: i.ImageDigest,
 		Selector: i.NodeSelector, Pinned: i.PinnedNode, HasAddress: i.Addr != "",
@@ -38,12 +38,12 @@ func ask(i *muster.Instance) scheduler.Ask {
 
 // need returns what an instance requires of its node. services are new services that are not in the view yet, whose
 // node ports must be free and whose features the agent must have.
-func need(v View, i *muster.Instance, services ...*muster.Service) scheduler.Ask {
+func need(v View, i *model.Instance, services ...*model.Service) scheduler.Ask {
 	a := ask(i)
 	services = append(services, v.ServicesOf(i.ID)...)
 	features, portTaken := featuresOf(i, services...), v.PortTaken(services)
 	digest, architectures := pinned(v, i)
-	a.Refuse = func(n *muster.Node) string {
+	a.Refuse = func(n *model.Node) string {
 		reason := cmp.Or(lacking(n, features), unfitFor(n, architectures),
 			renaming(v, n, a.Mounts.Volumes), lackedVolume(v, n, a.Mounts.Volumes))
 		if reason != "" || portTaken == nil {
@@ -69,7 +69,7 @@ func (r *Registry) choose(v View, need scheduler.Ask) scheduler.Verdict {
 }
 
 // emptiest walks the schedulable nodes, the emptiest first. With a pinned node it returns only that one.
-func emptiest(v View, pinned muster.NodeUID) iter.Seq[scheduler.Candidate] {
+func emptiest(v View, pinned model.NodeUID) iter.Seq[scheduler.Candidate] {
 	return func(yield func(scheduler.Candidate) bool) {
 		if pinned != "" {
 			if n := v.LiveNode(string(pinned)); n != nil {
@@ -85,28 +85,28 @@ func emptiest(v View, pinned muster.NodeUID) iter.Seq[scheduler.Candidate] {
 	}
 }
 
-func candidate(n *muster.Node, u *state.Allocation) scheduler.Candidate {
+func candidate(n *model.Node, u *state.Allocation) scheduler.Candidate {
 	return scheduler.Candidate{Node: n, Used: u.Held, FreeAddresses: addressesPerNode - u.Addresses}
 }
 
 // place assigns a node, an address and the first machine name to i, which must be a copy. If no node fits, it leaves i
 // as it is and returns the reasons.
-func (r *Registry) place(v View, i *muster.Instance, services ...*muster.Service) scheduler.Verdict {
+func (r *Registry) place(v View, i *model.Instance, services ...*model.Service) scheduler.Verdict {
 	return r.settle(v, i, r.choose(v, need(v, i, services...)))
 }
 
 // settle does the same as place for a verdict of the scheduler.
-func (r *Registry) settle(v View, i *muster.Instance, verdict scheduler.Verdict) scheduler.Verdict {
+func (r *Registry) settle(v View, i *model.Instance, verdict scheduler.Verdict) scheduler.Verdict {
 	if verdict.Node == nil {
 		return verdict
 	}
 	addr := r.freeAddress(v, verdict.Node, nil)
 	if addr == "" {
-		return scheduler.Verdict{Refusals: []muster.Refusal{{NodeID: verdict.Node.ID, Reason: noAddress}}}
+		return scheduler.Verdict{Refusals: []model.Refusal{{NodeID: verdict.Node.ID, Reason: noAddress}}}
 	}
 	i.ImageDigest, i.ImageArchitectures = pinned(v, i)
 	i.NodeUID, i.Addr, i.Reserved = verdict.Node.UID, addr, true
-	i.Status, i.StatusReason, i.QueueDeadline = muster.Provisioning, "", nil
+	i.Status, i.StatusReason, i.QueueDeadline = model.Provisioning, "", nil
 	i.Generation = 1
 	i.Machine = machine(v, i)
 	return verdict
@@ -114,7 +114,7 @@ func (r *Registry) settle(v View, i *muster.Instance, verdict scheduler.Verdict)
 
 // machine returns the machine name of an instance's present generation on its node. An adopted instance keeps the
 // prefix of its former name, because its disk is stored under it.
-func machine(v View, i *muster.Instance) string {
+func machine(v View, i *model.Instance) string {
 	name := disk(i.Machine)
 	if name == "" {
 		name = state.ShortID(v.Meta().ClusterUID) + "-" + string(i.ID)
@@ -126,7 +126,7 @@ func machine(v View, i *muster.Instance) string {
 func disk(machine string) string { return machine[:max(strings.LastIndexByte(machine, '-'), 0)] }
 
 // noCapacity returns the error with the reasons why no node fits.
-func noCapacity(i *muster.Instance, v scheduler.Verdict) *muster.Error {
+func noCapacity(i *model.Instance, v scheduler.Verdict) *model.Error {
 	limits := fmt.Sprintf("%d %% of a core, %d MiB", i.CPULimit, i.MemLimitMB)
 	kind, smaller := "a "+string(i.Type)+" instance", "choose a smaller type"
 	sized := kind + " (" + limits + ")"
@@ -134,7 +134,7 @@ func noCapacity(i *muster.Instance, v scheduler.Verdict) *muster.Error {
 		sized = "an instance (" + limits + ")"
 		kind, smaller = sized, "request less CPU or memory"
 	}
-	e := muster.Errorf(muster.NoCapacity, "no node fits %s of the image %q: see each node's reason; add a node, or "+
+	e := model.Errorf(model.NoCapacity, "no node fits %s of the image %q: see each node's reason; add a node, or "+
 		"launch with queue: true to wait", kind, i.BaseImage)
 	switch {
 	case len(v.Refusals) == 0:
@@ -150,7 +150,7 @@ func noCapacity(i *muster.Instance, v scheduler.Verdict) *muster.Error {
 // placePending places the waiting instances that fit now, in order of their ids, each in its own mutation. Capacity
 // only shrinks in this loop, so equal requirements that did not fit once are not tried again.
 func (r *Registry) placePending(b *state.Batch) {
-	waiting := slices.Collect(b.View.InstancesIn(muster.Pending))
+	waiting := slices.Collect(b.View.InstancesIn(model.Pending))
 	full := map[string]bool{}
 	for _, i := range waiting {
 		features := featuresOf(i, b.View.ServicesOf(i.ID)...)

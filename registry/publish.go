@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // publishedEntries records what the feed has received. It is used by a single goroutine.
@@ -30,7 +30,7 @@ func (r *Registry) publish(ctx context.Context, p *publishedEntries) {
 		return
 	}
 	var changed []FeedEntry
-	var removed []*muster.Registration
+	var removed []*model.Registration
 	for key, last := range p.touched(changes) {
 		e := v.Entry(key)
 		switch {
@@ -49,8 +49,8 @@ func (r *Registry) publish(ctx context.Context, p *publishedEntries) {
 }
 
 // touched returns the own entries that have changed, by key, and with nil those that the feed may not refresh yet.
-func (p *publishedEntries) touched(changes []*muster.Change) map[string]*muster.Registration {
-	touched := map[string]*muster.Registration{}
+func (p *publishedEntries) touched(changes []*model.Change) map[string]*model.Registration {
+	touched := map[string]*model.Registration{}
 	for key := range p.unheard {
 		touched[key] = nil
 	}
@@ -71,7 +71,7 @@ func (r *Registry) feedEntries(v View, p *publishedEntries) (entries []FeedEntry
 	return entries
 }
 
-func (r *Registry) feedEntry(v View, e *muster.Entry, p *publishedEntries) FeedEntry {
+func (r *Registry) feedEntry(v View, e *model.Entry, p *publishedEntries) FeedEntry {
 	entry := FeedEntry{Registration: &e.Registration, Refresh: r.refreshes(v, e)}
 	if entry.Refresh {
 		delete(p.unheard, e.Key)
@@ -83,12 +83,12 @@ func (r *Registry) feedEntry(v View, e *muster.Entry, p *publishedEntries) FeedE
 
 // refreshes reports whether an entry may be refreshed. The entry of a service whose node has not sent a heartbeat since
 // the server started expires.
-func (r *Registry) refreshes(v View, e *muster.Entry) bool {
-	if e.Status == muster.EntryStale || slices.Contains(e.Owners, muster.ManualOwner) {
+func (r *Registry) refreshes(v View, e *model.Entry) bool {
+	if e.Status == model.EntryStale || slices.Contains(e.Owners, model.ManualOwner) {
 		return true
 	}
 	return slices.ContainsFunc(e.Owners, func(owner string) bool {
-		s := v.Service(muster.ServiceID(owner))
+		s := v.Service(model.ServiceID(owner))
 		return s != nil && r.heardOf(v, s)
 	})
 }

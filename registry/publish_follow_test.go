@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -17,14 +17,14 @@ func TestPublishPolicy_RepeatsAFailedCommit(t *testing.T) {
 		f := &feed{}
 		h := newHost(t, setup{feed: f, fault: func(at store.Point) error {
 			if at == store.BeforeWrite && fails.Swap(false) {
-				return muster.Errorf(muster.Unavailable, "no room")
+				return model.Errorf(model.Unavailable, "no room")
 			}
 			return nil
 		}})
 		s := registered(t, h, nil)
-		h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+		h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 		wantEntries(t, h.world, "web", 1)
-		h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthBad))
+		h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthBad))
 		fails.Store(true)
 		wantEntries(t, h.world, "web", 0)
 		if fails.Load() || len(f.now()) != 0 {
@@ -42,12 +42,12 @@ func TestPublishPolicy_PassesDifferencesToTheFeed(t *testing.T) {
 			h := newHost(t, setup{feed: f, wholeFeed: whole})
 			s := registered(t, h, nil)
 			for range 3 {
-				h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+				h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 				wantEntries(t, h.world, "web", 1)
 				if len(f.now()) != 1 {
 					t.Errorf("the feed has %+v", f.now())
 				}
-				h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthBad))
+				h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthBad))
 				wantEntries(t, h.world, "web", 0)
 				if len(f.now()) != 0 {
 					t.Errorf("the feed still has %+v", f.now())

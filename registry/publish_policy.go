@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -27,18 +27,18 @@ const restFactor = 4
 // services at the start, after the state was loaded again, when the brake begins or ends, and whenever fullEvery has
 // passed. It is used by a single goroutine.
 type publishPolicy struct {
-	well    map[muster.ServiceID]time.Time
-	waiting map[muster.ServiceID]bool     // services that the passing of time alone may make stable
-	again   dueServices                   // services whose entries the last pass tried to write
-	keys    map[muster.ServiceID][]string // the entries of each service
+	well    map[model.ServiceID]time.Time
+	waiting map[model.ServiceID]bool     // services that the passing of time alone may make stable
+	again   dueServices                  // services whose entries the last pass tried to write
+	keys    map[model.ServiceID][]string // the entries of each service
 	changes recentChanges
 	full    time.Time // when all services were last evaluated
 }
 
 func newPublishPolicy() *publishPolicy {
 	return &publishPolicy{
-		well: map[muster.ServiceID]time.Time{}, waiting: map[muster.ServiceID]bool{},
-		keys: map[muster.ServiceID][]string{},
+		well: map[model.ServiceID]time.Time{}, waiting: map[model.ServiceID]bool{},
+		keys: map[model.ServiceID][]string{},
 	}
 }
 
@@ -95,14 +95,14 @@ func (r *Registry) updateEntries(ctx context.Context, g *publishPolicy) (waits b
 
 // outdatedEntries evaluates services. It returns the entries that the state should have and does not, by key; nil: the
 // entry is to be deleted.
-func (r *Registry) outdatedEntries(v View, g *publishPolicy, due dueServices) map[string]*muster.Entry {
-	var wanted map[string]*muster.Entry
+func (r *Registry) outdatedEntries(v View, g *publishPolicy, due dueServices) map[string]*model.Entry {
+	var wanted map[string]*model.Entry
 	if due.all {
 		wanted = r.allEntries(v, g)
 	} else {
 		wanted = r.entriesOfServices(v, g, due.ids)
 	}
-	maps.DeleteFunc(wanted, func(key string, e *muster.Entry) bool {
+	maps.DeleteFunc(wanted, func(key string, e *model.Entry) bool {
 		before := v.Entry(key)
 		return e == nil && before == nil || e != nil && before != nil && sameEntry(before, e)
 	})
@@ -110,7 +110,7 @@ func (r *Registry) outdatedEntries(v View, g *publishPolicy, due dueServices) ma
 }
 
 // writeEntries writes outdated entries. Deletions come first.
-func (r *Registry) writeEntries(v View, w *Writes, outdated map[string]*muster.Entry) {
+func (r *Registry) writeEntries(v View, w *Writes, outdated map[string]*model.Entry) {
 	keys := slices.Sorted(maps.Keys(outdated))
 	for _, key := range keys {
 		if outdated[key] == nil {
@@ -132,7 +132,7 @@ func (r *Registry) writeEntries(v View, w *Writes, outdated map[string]*muster.E
 func markPublished(v View, w *Writes, owners []string) {
 	slices.Sort(owners)
 	for _, owner := range slices.Compact(owners) {
-		if s := v.Service(muster.ServiceID(owner)); s != nil && s.NeverPublished {
+		if s := v.Service(model.ServiceID(owner)); s != nil && s.NeverPublished {
 			next := s.Clone()
 			next.NeverPublished = false
 			w.Service(next, "published in the discovery feed")
@@ -140,21 +140,21 @@ func markPublished(v View, w *Writes, owners []string) {
 	}
 }
 
-func sameEntry(a, b *muster.Entry) bool {
+func sameEntry(a, b *model.Entry) bool {
 	return sameRegistration(&a.Registration, &b.Registration) &&
 		a.Status == b.Status && slices.Equal(a.Owners, b.Owners)
 }
 
 // allEntries returns all own entries that should exist, by key: those registered by hand and those of stable services.
 // Existing entries that should not are nil.
-func (r *Registry) allEntries(v View, g *publishPolicy) map[string]*muster.Entry {
-	wanted := map[string]*muster.Entry{}
+func (r *Registry) allEntries(v View, g *publishPolicy) map[string]*model.Entry {
+	wanted := map[string]*model.Entry{}
 	for e := range v.Entries() {
 		if e.Own {
 			wanted[e.Key] = manualEntry(e)
 		}
 	}
-	live := map[muster.ServiceID]bool{}
+	live := map[model.ServiceID]bool{}
 	for s := range v.Services() {
 		if !registers(s) {
 			continue
@@ -165,34 +165,34 @@ func (r *Registry) allEntries(v View, g *publishPolicy) map[string]*muster.Entry
 			owned{v, state.Stamp(r.opts.Now()), wanted}.add(entry, s.ID, claim.status)
 		}
 	}
-	gone := func(id muster.ServiceID) bool { return !live[id] }
-	maps.DeleteFunc(g.well, func(id muster.ServiceID, _ time.Time) bool { return gone(id) })
-	maps.DeleteFunc(g.waiting, func(id muster.ServiceID, _ bool) bool { return gone(id) })
+	gone := func(id model.ServiceID) bool { return !live[id] }
+	maps.DeleteFunc(g.well, func(id model.ServiceID, _ time.Time) bool { return gone(id) })
+	maps.DeleteFunc(g.waiting, func(id model.ServiceID, _ bool) bool { return gone(id) })
 	return wanted
 }
 
 // registers reports whether a service has entries while it is stable.
-func registers(s *muster.Service) bool { return len(s.RegisterWhenStable) > 0 && !s.Gone() }
+func registers(s *model.Service) bool { return len(s.RegisterWhenStable) > 0 && !s.Gone() }
 
 // manualEntry returns an entry as it was registered by hand, without the services that own it too. It returns nil when
 // it was not.
-func manualEntry(e *muster.Entry) *muster.Entry {
-	if !slices.Contains(e.Owners, muster.ManualOwner) {
+func manualEntry(e *model.Entry) *model.Entry {
+	if !slices.Contains(e.Owners, model.ManualOwner) {
 		return nil
 	}
 	kept := e.Clone()
-	kept.Owners = []string{muster.ManualOwner}
-	kept.Status = muster.EntryRegistered
+	kept.Owners = []string{model.ManualOwner}
+	kept.Status = model.EntryRegistered
 	return kept
 }
 
 // claim has the entries that a service should have in the feed now: none if it is not stable.
 type claim struct {
-	status  muster.EntryStatus
-	entries []muster.Registration
+	status  model.EntryStatus
+	entries []model.Registration
 }
 
-func (r *Registry) claimOf(v View, g *publishPolicy, s *muster.Service) claim {
+func (r *Registry) claimOf(v View, g *publishPolicy, s *model.Service) claim {
 	status, later := r.stable(v, g, s)
 	if later {
 		g.waiting[s.ID] = true
@@ -209,21 +209,21 @@ func (r *Registry) claimOf(v View, g *publishPolicy, s *muster.Service) claim {
 type owned struct {
 	v       View
 	now     time.Time
-	entries map[string]*muster.Entry
+	entries map[string]*model.Entry
 }
 
 // add adds a service to the owners of an entry. The first owner determines the entry's content. The entry is stale only
 // if it is for all owners.
-func (o owned) add(entry muster.Registration, id muster.ServiceID, status muster.EntryStatus) {
-	key := muster.OwnEntryKey(&entry)
+func (o owned) add(entry model.Registration, id model.ServiceID, status model.EntryStatus) {
+	key := model.OwnEntryKey(&entry)
 	if e := o.entries[key]; e != nil {
 		e.Owners = append(e.Owners, string(id))
-		if status == muster.EntryRegistered {
+		if status == model.EntryRegistered {
 			e.Status = status
 		}
 		return
 	}
-	e := &muster.Entry{
+	e := &model.Entry{
 		Key: key, Registration: entry, Own: true, Origin: o.v.Meta().ClusterUID,
 		Owners: []string{string(id)}, Status: status, RegisteredAt: o.now,
 	}
@@ -235,14 +235,14 @@ func (o owned) add(entry muster.Registration, id muster.ServiceID, status muster
 
 // stable returns the status with which a service's entries should be published, or "" when they should not be. later
 // reports whether the passing of time alone may change that.
-func (r *Registry) stable(v View, g *publishPolicy, s *muster.Service) (status muster.EntryStatus, later bool) {
+func (r *Registry) stable(v View, g *publishPolicy, s *model.Service) (status model.EntryStatus, later bool) {
 	published := v.HasEntries(s.ID)
 	switch why := unstable(v, s); {
 	case why == "" && published:
 		r.flaps.recovered(s.ID)
-		return muster.EntryRegistered, false
-	case why == nodeSilent && published && v.Holds(muster.Brake):
-		return muster.EntryStale, false
+		return model.EntryRegistered, false
+	case why == nodeSilent && published && v.Holds(model.Brake):
+		return model.EntryStale, false
 	case why != "":
 		if _, wasWell := g.well[s.ID]; (wasWell || published) && fails(v, s) {
 			r.flaps.fell(s.ID, time.Now())
@@ -264,41 +264,41 @@ func (r *Registry) stable(v View, g *publishPolicy, s *muster.Service) (status m
 	if now.Sub(since) < hold || !r.heardOf(v, s) {
 		return "", true
 	}
-	return muster.EntryRegistered, false
+	return model.EntryRegistered, false
 }
 
 // nodeSilent is the reason of a service that is not stable because its node is not HEALTHY.
 const nodeSilent = "its node is not HEALTHY"
 
 // unstable returns why a service cannot be in the discovery feed, or "" when it can.
-func unstable(v View, s *muster.Service) string { return cmp.Or(unhealthy(v, s), withheld(s)) }
+func unstable(v View, s *model.Service) string { return cmp.Or(unhealthy(v, s), withheld(s)) }
 
 // unhealthy returns what is wrong with a service, its instance or its node, or "".
-func unhealthy(v View, s *muster.Service) string {
+func unhealthy(v View, s *model.Service) string {
 	i := v.AnyInstance(s.InstanceID)
 	n := v.NodeByUID(state.NodeOf(i))
 	switch {
-	case s.Desired != muster.WantRunning:
+	case s.Desired != model.WantRunning:
 		return "it is to be stopped"
 	case i == nil:
 		return "its instance is gone"
-	case i.Status != muster.Running:
+	case i.Status != model.Running:
 		return "its instance is " + string(i.Status)
-	case s.Status != muster.ServiceRunning:
+	case s.Status != model.ServiceRunning:
 		return "it is " + string(s.Status)
-	case s.Health != muster.HealthOK:
+	case s.Health != model.HealthOK:
 		return "it is " + string(s.Health)
 	case len(s.CheckResults) < len(s.Checks):
 		return "its checks have not all run"
 	case n == nil || !n.Live():
 		return "its node is gone"
-	case n.Status != muster.Healthy:
+	case n.Status != model.Healthy:
 		return nodeSilent
-	case s.RequireReachable && n.HasCondition(muster.PortUnreachable, portOwner(s)):
+	case s.RequireReachable && n.HasCondition(model.PortUnreachable, portOwner(s)):
 		return "its published port does not answer other hosts"
 	}
 	for _, c := range s.CheckResults {
-		if c.Status != muster.CheckOK {
+		if c.Status != model.CheckOK {
 			return "its check " + c.Name + " is " + string(c.Status)
 		}
 	}
@@ -306,28 +306,28 @@ func unhealthy(v View, s *muster.Service) string {
 }
 
 // portOwner returns the name under which a node knows the node port of a service.
-func portOwner(s *muster.Service) string {
-	return muster.PortOwner(s.ProcessID(), s.SharedPort(), *cmp.Or(s.Publish, &muster.Published{}))
+func portOwner(s *model.Service) string {
+	return model.PortOwner(s.ProcessID(), s.SharedPort(), *cmp.Or(s.Publish, &model.Published{}))
 }
 
 // fails reports whether a service that should be healthy is not, although its instance and its node are.
-func fails(v View, s *muster.Service) bool {
+func fails(v View, s *model.Service) bool {
 	i := v.AnyInstance(s.InstanceID)
 	n := v.NodeByUID(state.NodeOf(i))
-	return s.Desired == muster.WantRunning && i != nil &&
-		i.Status == muster.Running && n != nil && n.Status == muster.Healthy
+	return s.Desired == model.WantRunning && i != nil &&
+		i.Status == model.Running && n != nil && n.Status == model.Healthy
 }
 
 // heardOf reports whether the service's node has sent a recent heartbeat to this server process.
-func (r *Registry) heardOf(v View, s *muster.Service) bool {
+func (r *Registry) heardOf(v View, s *model.Service) bool {
 	at := r.beats.seen(state.NodeOf(v.AnyInstance(s.InstanceID)))
 	return !at.IsZero() && time.Since(at) < r.opts.Liveness.UnhealthyAfter
 }
 
 // goneBecause returns why an entry is deleted.
-func (r *Registry) goneBecause(v View, e *muster.Entry) string {
+func (r *Registry) goneBecause(v View, e *model.Entry) string {
 	for _, owner := range e.Owners {
-		s := v.Service(muster.ServiceID(owner))
+		s := v.Service(model.ServiceID(owner))
 		if s == nil || s.Gone() {
 			continue
 		}

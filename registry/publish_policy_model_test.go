@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
 )
@@ -24,7 +24,7 @@ type publishers struct {
 	t        *testing.T
 	rand     *rand.Rand
 	setup    setup
-	nodes    []*muster.Node
+	nodes    []*model.Node
 	silent   []bool
 	sequence int64
 	fails    atomic.Pointer[store.Point] // where the next commit fails; nil: it does not
@@ -66,7 +66,7 @@ func (p *publishers) fault(at store.Point) error {
 	if next := p.fails.Load(); next != nil && *next == at {
 		p.fails.Store(nil)
 		p.unknown.Store(at != store.BeforeWrite)
-		return muster.Errorf(muster.Unavailable, "no answer")
+		return model.Errorf(model.Unavailable, "no answer")
 	}
 	if at == store.Verify && p.unknown.Swap(false) {
 		return errors.New("no answer")
@@ -74,7 +74,7 @@ func (p *publishers) fault(at store.Point) error {
 	return nil
 }
 
-var equalEntries = cmp.Options{cmpopts.IgnoreFields(muster.Entry{}, "RegisteredAt", "Revision"), cmpopts.EquateEmpty()}
+var equalEntries = cmp.Options{cmpopts.IgnoreFields(model.Entry{}, "RegisteredAt", "Revision"), cmpopts.EquateEmpty()}
 
 // compare compares what the policy would write now with what it would write after evaluating all services.
 func (p *publishers) compare() {
@@ -93,14 +93,14 @@ func (p *publishers) compare() {
 func (p *publishers) compareFeed() int {
 	p.t.Helper()
 	p.pass(3 * time.Second) // the policy has run
-	wanted, kept := map[string]muster.Registration{}, map[string]muster.Registration{}
+	wanted, kept := map[string]model.Registration{}, map[string]model.Registration{}
 	for e := range p.View().Entries() {
 		if e.Own {
 			wanted[e.Key] = e.Registration
 		}
 	}
 	for _, e := range p.setup.feed.now() {
-		kept[muster.OwnEntryKey(e.Registration)] = *e.Registration
+		kept[model.OwnEntryKey(e.Registration)] = *e.Registration
 	}
 	if diff := cmp.Diff(wanted, kept, equalEntries); diff != "" {
 		p.t.Fatalf("the feed has other entries (-state +feed):\n%s", diff)
@@ -113,13 +113,13 @@ func (p *publishers) pass(d time.Duration) {
 	for ; d > 0; d -= 5 * time.Second {
 		for k, n := range p.nodes {
 			if !p.silent[k] {
-				in := muster.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation, Conditions: &[]muster.NodeConditionInput{}}
+				in := model.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation, Conditions: &[]model.NodeConditionInput{}}
 				if s := p.service(); s != nil && p.rand.IntN(10) == 0 {
-					closed := muster.NodeConditionInput{Code: muster.PortUnreachable, Object: string(s.ID)}
+					closed := model.NodeConditionInput{Code: model.PortUnreachable, Object: string(s.ID)}
 					*in.Conditions = append(*in.Conditions, closed)
 				}
 				_, err := p.Heartbeat(ctx, in)
-				p.expect(err, muster.UnknownNode, muster.Superseded) // superseded: the answer to RegisterNode was lost
+				p.expect(err, model.UnknownNode, model.Superseded) // superseded: the answer to RegisterNode was lost
 			}
 		}
 		time.Sleep(min(d, 5*time.Second))
@@ -127,10 +127,10 @@ func (p *publishers) pass(d time.Duration) {
 	synctest.Wait()
 }
 
-func (p *publishers) expect(err error, codes ...muster.Code) {
+func (p *publishers) expect(err error, codes ...model.Code) {
 	p.t.Helper()
-	for _, code := range append(codes, "", muster.Unavailable) {
-		if muster.CodeOf(err) == code {
+	for _, code := range append(codes, "", model.Unavailable) {
+		if model.CodeOf(err) == code {
 			return
 		}
 	}
@@ -144,8 +144,8 @@ func (p *publishers) step() {
 		p.report(p.nodes[k])
 	case roll < 60:
 		id := string(p.nodes[k].ID)
-		_, _, err := p.LaunchInstance(ctx, muster.LaunchInstanceInput{Type: muster.Nano, Image: "minimal", NodeID: &id})
-		p.expect(err, muster.NoCapacity, muster.NotFound, muster.Conflict)
+		_, _, err := p.LaunchInstance(ctx, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", NodeID: &id})
+		p.expect(err, model.NoCapacity, model.NotFound, model.Conflict)
 	case roll < 75:
 		p.deploy()
 	case roll < 83:
@@ -178,7 +178,7 @@ func (p *publishers) returns(k int) {
 	in := nodeInput(string(n.ID), n.CPUCount, n.MemoryMB)
 	in.UID, in.Incarnation, in.Addr = &n.UID, n.Incarnation+1, fmt.Sprintf("127.0.0.%d", 1+p.rand.IntN(9))
 	out, err := p.RegisterNode(ctx, in)
-	p.expect(err, muster.Forbidden, muster.AlreadyExists)
+	p.expect(err, model.Forbidden, model.AlreadyExists)
 	n.Incarnation++ // also when the answer was lost
 	if err == nil {
 		p.nodes[k], p.silent[k] = out.Node.Clone(), false
@@ -195,33 +195,33 @@ func (p *publishers) deploy() {
 	in.Name, in.Port = fmt.Sprint("s", p.sequence), int(1000+p.sequence)
 	in.StableFor = time.Duration(p.rand.IntN(3)*p.rand.IntN(5)) * time.Second
 	in.RequireReachable = p.rand.IntN(3) == 0
-	own := muster.RegistrationSpec{Cluster: "prod", Protocol: "http", Annotations: muster.Map{"node": "{{ .Node.Addr }}"}}
+	own := model.RegistrationSpec{Cluster: "prod", Protocol: "http", Annotations: model.Map{"node": "{{ .Node.Addr }}"}}
 	if p.rand.IntN(3) == 0 {
 		own.Address = "{{ .Node.Addr }}"
 	}
-	shared := muster.RegistrationSpec{
+	shared := model.RegistrationSpec{
 		Cluster: "prod", Protocol: "http", Service: "shared", Address: "192.0.2.9",
 		Port: new(1 + p.rand.IntN(2)), Priority: new(1 + p.rand.IntN(3)),
 	}
-	in.RegisterWhenStable = [][]muster.RegistrationSpec{{own}, {shared}, {own, shared}, nil}[p.rand.IntN(4)]
+	in.RegisterWhenStable = [][]model.RegistrationSpec{{own}, {shared}, {own, shared}, nil}[p.rand.IntN(4)]
 	_, _, err := p.DeployService(ctx, in)
-	p.expect(err, muster.Conflict, muster.Limit, muster.NotFound)
+	p.expect(err, model.Conflict, model.Limit, model.NotFound)
 }
 
 // byHand registers or deregisters an entry that services may own too.
 func (p *publishers) byHand() {
 	port := 1 + p.rand.IntN(2)
 	if p.rand.IntN(2) == 0 {
-		_, _, err := p.Register(ctx, muster.RegisterInput{
+		_, _, err := p.Register(ctx, model.RegisterInput{
 			Cluster: "prod", Protocol: "http", Service: "shared", Address: "192.0.2.9", Port: &port,
 		})
 		p.expect(err)
 		return
 	}
-	_, _, err := p.Deregister(ctx, muster.DeregisterInput{
+	_, _, err := p.Deregister(ctx, model.DeregisterInput{
 		Cluster: "prod", Protocol: "http", Service: "shared", Address: "192.0.2.9", Port: &port,
 	})
-	p.expect(err, muster.NotFound, muster.Conflict)
+	p.expect(err, model.NotFound, model.Conflict)
 }
 
 // change stops, starts or removes a service or an instance.
@@ -230,38 +230,38 @@ func (p *publishers) change() {
 	if s == nil || i == nil {
 		return
 	}
-	_, _, err := []func(muster.ServiceID) (*muster.Service, int64, error){
-		func(id muster.ServiceID) (*muster.Service, int64, error) { return p.StopService(ctx, id) },
-		func(id muster.ServiceID) (*muster.Service, int64, error) { return p.StartService(ctx, id) },
-		func(id muster.ServiceID) (*muster.Service, int64, error) { return p.RestartService(ctx, id) },
-		func(id muster.ServiceID) (*muster.Service, int64, error) { return p.RemoveService(ctx, id) },
-		func(muster.ServiceID) (*muster.Service, int64, error) {
+	_, _, err := []func(model.ServiceID) (*model.Service, int64, error){
+		func(id model.ServiceID) (*model.Service, int64, error) { return p.StopService(ctx, id) },
+		func(id model.ServiceID) (*model.Service, int64, error) { return p.StartService(ctx, id) },
+		func(id model.ServiceID) (*model.Service, int64, error) { return p.RestartService(ctx, id) },
+		func(id model.ServiceID) (*model.Service, int64, error) { return p.RemoveService(ctx, id) },
+		func(model.ServiceID) (*model.Service, int64, error) {
 			_, _, err := p.StopInstance(ctx, i.ID)
 			return nil, 0, err
 		},
-		func(muster.ServiceID) (*muster.Service, int64, error) {
+		func(model.ServiceID) (*model.Service, int64, error) {
 			_, _, err := p.StartInstance(ctx, i.ID)
 			return nil, 0, err
 		},
-		func(muster.ServiceID) (*muster.Service, int64, error) {
+		func(model.ServiceID) (*model.Service, int64, error) {
 			_, _, err := p.TerminateInstance(ctx, i.ID)
 			return nil, 0, err
 		},
 	}[p.rand.IntN(7)](s.ID)
-	p.expect(err, muster.NotFound, muster.Conflict, muster.NoCapacity)
+	p.expect(err, model.NotFound, model.Conflict, model.NoCapacity)
 }
 
-func (p *publishers) instance() (found *muster.Instance) {
+func (p *publishers) instance() (found *model.Instance) {
 	seen := 0
 	for i := range p.View().Instances() {
-		if seen++; i.Status == muster.Running && p.rand.IntN(seen) == 0 || found == nil {
+		if seen++; i.Status == model.Running && p.rand.IntN(seen) == 0 || found == nil {
 			found = i
 		}
 	}
 	return found
 }
 
-func (p *publishers) service() (found *muster.Service) {
+func (p *publishers) service() (found *model.Service) {
 	seen := 0
 	for s := range p.View().Services() {
 		if seen++; !s.Gone() && p.rand.IntN(seen) == 0 {
@@ -272,43 +272,43 @@ func (p *publishers) service() (found *muster.Service) {
 }
 
 // report reports what is on a node: mostly as it was ordered, with services of changing health.
-func (p *publishers) report(n *muster.Node) {
+func (p *publishers) report(n *model.Node) {
 	info := p.ServerInfo()
 	p.sequence++
-	in := muster.ReportInstancesInput{
+	in := model.ReportInstancesInput{
 		UID: n.UID, Incarnation: n.Incarnation, Sequence: p.sequence, Epoch: info.Epoch,
-		AppliedRevision: p.DesiredRevision(n), Instances: []muster.InstanceReportInput{},
+		AppliedRevision: p.DesiredRevision(n), Instances: []model.InstanceReportInput{},
 	}
 	for i := range p.View().InstancesOn(n.UID) {
-		status := muster.Running
+		status := model.Running
 		switch {
-		case i.Desired == muster.WantTerminated:
+		case i.Desired == model.WantTerminated:
 			continue
-		case i.Desired == muster.WantStopped:
-			status = muster.Stopped
+		case i.Desired == model.WantStopped:
+			status = model.Stopped
 		case p.rand.IntN(20) == 0:
-			status = muster.Failed
+			status = model.Failed
 		}
-		one := muster.InstanceReportInput{
+		one := model.InstanceReportInput{
 			Machine: i.Machine, Epoch: info.Epoch, ID: i.ID, Generation: i.Generation, Status: status,
 		}
 		for _, s := range p.View().ServicesOf(i.ID) {
-			if s.Desired == muster.WantTerminated || s.Gone() {
+			if s.Desired == model.WantTerminated || s.Gone() {
 				continue
 			}
-			state, health := muster.ServiceRunning, muster.HealthOK
+			state, health := model.ServiceRunning, model.HealthOK
 			switch roll := p.rand.IntN(10); {
-			case s.Desired == muster.WantStopped:
-				state, health = muster.ServiceStopped, muster.HealthUnknown
+			case s.Desired == model.WantStopped:
+				state, health = model.ServiceStopped, model.HealthUnknown
 			case roll == 0:
-				health = muster.HealthBad
+				health = model.HealthBad
 			case roll == 1:
-				state, health = muster.ServiceRestarting, muster.HealthBad
+				state, health = model.ServiceRestarting, model.HealthBad
 			}
 			one.Services = append(one.Services, said(s, state, health))
 		}
 		in.Instances = append(in.Instances, one)
 	}
 	_, _, err := p.ReportInstances(ctx, in)
-	p.expect(err, muster.UnknownNode, muster.Superseded)
+	p.expect(err, model.UnknownNode, model.Superseded)
 }

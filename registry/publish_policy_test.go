@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/liveness"
 )
@@ -34,7 +34,7 @@ func (f *feed) Keep(entries []registry.FeedEntry) {
 	f.keeps.Add(1)
 }
 
-func (f *feed) Update(changed []registry.FeedEntry, removed []*muster.Registration) {
+func (f *feed) Update(changed []registry.FeedEntry, removed []*model.Registration) {
 	if f.forgets {
 		return
 	}
@@ -42,13 +42,13 @@ func (f *feed) Update(changed []registry.FeedEntry, removed []*muster.Registrati
 	defer f.mu.Unlock()
 	gone := map[string]bool{}
 	for _, e := range removed {
-		gone[muster.OwnEntryKey(e)] = true
+		gone[model.OwnEntryKey(e)] = true
 	}
 	for _, e := range changed {
-		gone[muster.OwnEntryKey(e.Registration)] = true
+		gone[model.OwnEntryKey(e.Registration)] = true
 	}
 	f.kept = append(slices.DeleteFunc(slices.Clone(f.kept), func(e registry.FeedEntry) bool {
-		return gone[muster.OwnEntryKey(e.Registration)]
+		return gone[model.OwnEntryKey(e.Registration)]
 	}), changed...)
 	f.updates.Add(1)
 }
@@ -62,7 +62,7 @@ func (f *feed) Flaw() (string, time.Time) {
 // CheckTTL refuses more than a day.
 func (f *feed) CheckTTL(field string, ttl *time.Duration) error {
 	if ttl != nil && *ttl > 24*time.Hour {
-		return muster.InvalidField(field, "too long")
+		return model.InvalidField(field, "too long")
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func (f *feed) turn(flaw string) {
 	f.flaw = flaw
 }
 
-func (f *feed) Verify(context.Context, bool) ([]muster.FeedFinding, error) { return nil, nil }
+func (f *feed) Verify(context.Context, bool) ([]model.FeedFinding, error) { return nil, nil }
 
 func (f *feed) now() []registry.FeedEntry {
 	f.mu.Lock()
@@ -82,10 +82,10 @@ func (f *feed) now() []registry.FeedEntry {
 }
 
 // registered deploys a service that registers itself, and returns it.
-func registered(t *testing.T, h *host, change func(*muster.DeployServiceInput)) *muster.Service {
+func registered(t *testing.T, h *host, change func(*model.DeployServiceInput)) *model.Service {
 	t.Helper()
-	return h.deploy(t, func(in *muster.DeployServiceInput) {
-		in.RegisterWhenStable = []muster.RegistrationSpec{{Cluster: "prod", Protocol: "http", Annotations: muster.Map{"node": "{{ .Node.ID }}"}}}
+	return h.deploy(t, func(in *model.DeployServiceInput) {
+		in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "prod", Protocol: "http", Annotations: model.Map{"node": "{{ .Node.ID }}"}}}
 		if change != nil {
 			change(in)
 		}
@@ -93,16 +93,16 @@ func registered(t *testing.T, h *host, change func(*muster.DeployServiceInput)) 
 }
 
 // entries are the addresses and ports that a lookup gives.
-func entries(t *testing.T, w *world, service string) []*muster.Entry {
+func entries(t *testing.T, w *world, service string) []*model.Entry {
 	t.Helper()
-	found, err := w.Registrations(muster.RegistrationFilter{Service: service}, false)
+	found, err := w.Registrations(model.RegistrationFilter{Service: service}, false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return found.Entries
 }
 
-func wantEntries(t *testing.T, w *world, service string, want int) []*muster.Entry {
+func wantEntries(t *testing.T, w *world, service string, want int) []*model.Entry {
 	t.Helper()
 	time.Sleep(2 * time.Second)
 	synctest.Wait()
@@ -117,15 +117,15 @@ func TestGate_OpensWhenStableAndClosesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &feed{}
 		h := newHost(t, setup{feed: f})
-		s := registered(t, h, func(in *muster.DeployServiceInput) {
+		s := registered(t, h, func(in *model.DeployServiceInput) {
 			in.StableFor = 10 * time.Second
-			in.Checks = []muster.Check{{Name: "up", Kind: muster.TCPCheck}}
+			in.Checks = []model.Check{{Name: "up", Kind: model.TCPCheck}}
 		})
-		h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthUnknown))
+		h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthUnknown))
 		wantEntries(t, h.world, "web", 0)
-		well := said(s, muster.ServiceRunning, muster.HealthOK)
-		well.Checks = []muster.CheckResult{{Name: "up", Status: muster.CheckOK}}
-		h.tell(t, muster.Running, well)
+		well := said(s, model.ServiceRunning, model.HealthOK)
+		well.Checks = []model.CheckResult{{Name: "up", Status: model.CheckOK}}
+		h.tell(t, model.Running, well)
 		wantEntries(t, h.world, "web", 0)
 		if why := h.NotRegistered(h.Service(s.ID)); why == "" {
 			t.Error("nothing says why it is not registered")
@@ -138,9 +138,9 @@ func TestGate_OpensWhenStableAndClosesAtOnce(t *testing.T) {
 		if kept := f.now(); len(kept) != 1 || !kept[0].Refresh {
 			t.Errorf("the feed keeps %+v", kept)
 		}
-		bad := said(s, muster.ServiceRunning, muster.HealthBad)
-		bad.Checks = []muster.CheckResult{{Name: "up", Status: muster.CheckCritical}}
-		h.tell(t, muster.Running, bad)
+		bad := said(s, model.ServiceRunning, model.HealthBad)
+		bad.Checks = []model.CheckResult{{Name: "up", Status: model.CheckCritical}}
+		h.tell(t, model.Running, bad)
 		wantEntries(t, h.world, "web", 0)
 		if kept := f.now(); len(kept) != 0 {
 			t.Errorf("the feed still keeps %+v", kept)
@@ -160,29 +160,29 @@ func TestGate_TTLs(t *testing.T) {
 			given, want *time.Duration
 		}{
 			{"unset", nil, nil},
-			{"never", new(muster.RegistrationTTLForever), new(muster.RegistrationTTLForever)},
+			{"never", new(model.RegistrationTTLForever), new(model.RegistrationTTLForever)},
 			{"short", new(time.Second), &least},
 			{"as-long", &least, &least},
 			{"longer", new(time.Hour), new(time.Hour)},
 		} {
-			s := registered(t, h, func(in *muster.DeployServiceInput) {
+			s := registered(t, h, func(in *model.DeployServiceInput) {
 				in.Name, in.Port, in.RegisterWhenStable[0].TTL = c.name, 81+k, c.given
 			})
-			h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+			h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 			if got := wantEntries(t, h.world, c.name, 1)[0].TTL; (got == nil) != (c.want == nil) || got != nil && *got != *c.want {
 				t.Errorf("%s: the entry lives for %v, want %v", c.name, got, c.want)
 			}
 		}
-		in := muster.RegisterInput{Cluster: "prod", Protocol: "tcp", Service: "db", Address: "192.0.2.7", TTL: new(time.Second)}
+		in := model.RegisterInput{Cluster: "prod", Protocol: "tcp", Service: "db", Address: "192.0.2.7", TTL: new(time.Second)}
 		if e, _, err := h.Register(ctx, in); err != nil || *e.TTL != time.Second {
 			t.Errorf("got %+v, %v", e, err)
 		}
 		in.TTL = new(25 * time.Hour)
 		_, _, err := h.Register(ctx, in)
 		wantField(t, err, "ttl")
-		_, _, err = h.DeployService(ctx, muster.DeployServiceInput{
+		_, _, err = h.DeployService(ctx, model.DeployServiceInput{
 			InstanceID: &h.instance.ID, Name: "x", Command: []string{"x"},
-			RegisterWhenStable: []muster.RegistrationSpec{{Cluster: "prod", Protocol: "http"}, {Cluster: "prod", Protocol: "https", TTL: in.TTL}},
+			RegisterWhenStable: []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}, {Cluster: "prod", Protocol: "https", TTL: in.TTL}},
 		})
 		wantField(t, err, "registerWhenStable.ttl")
 	})
@@ -190,7 +190,7 @@ func TestGate_TTLs(t *testing.T) {
 
 func wantField(t *testing.T, err error, field string) {
 	t.Helper()
-	if e, ok := errors.AsType[*muster.Error](err); !ok || e.Code != muster.Invalid || e.Field != field {
+	if e, ok := errors.AsType[*model.Error](err); !ok || e.Code != model.Invalid || e.Field != field {
 		t.Errorf("got %v, want something about %s", err, field)
 	}
 }
@@ -200,7 +200,7 @@ func TestGate_RefreshesOnceANodeIsHeardOf(t *testing.T) {
 		again := setup{dir: t.TempDir(), feed: &feed{}}
 		h := newHost(t, again)
 		s := registered(t, h, nil)
-		h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+		h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 		wantEntries(t, h.world, "web", 1)
 		h.stop()
 		w := open(t, again)
@@ -208,7 +208,7 @@ func TestGate_RefreshesOnceANodeIsHeardOf(t *testing.T) {
 		if kept := again.feed.now(); len(kept) != 1 || kept[0].Refresh {
 			t.Fatalf("before a beat the feed keeps %+v", kept)
 		}
-		if _, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: h.node.UID, Incarnation: 1}); err != nil {
+		if _, err := w.Heartbeat(ctx, model.HeartbeatInput{UID: h.node.UID, Incarnation: 1}); err != nil {
 			t.Fatal(err)
 		}
 		wantEntries(t, w, "web", 1)
@@ -222,23 +222,23 @@ func TestGate_OwnersShareAnEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
 		port := 443
-		shared := func(name string, own int) func(*muster.DeployServiceInput) {
-			return func(in *muster.DeployServiceInput) {
+		shared := func(name string, own int) func(*model.DeployServiceInput) {
+			return func(in *model.DeployServiceInput) {
 				in.Name, in.Port = name, own
-				in.RegisterWhenStable = []muster.RegistrationSpec{{Cluster: "prod", Protocol: "http", Service: "shared", Address: "192.0.2.9", Port: &port}}
+				in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "prod", Protocol: "http", Service: "shared", Address: "192.0.2.9", Port: &port}}
 			}
 		}
 		a, b := h.deploy(t, shared("a", 81)), h.deploy(t, shared("b", 82))
-		both := []muster.ServiceReportInput{said(a, muster.ServiceRunning, muster.HealthOK), said(b, muster.ServiceRunning, muster.HealthOK)}
-		h.tell(t, muster.Running, both...)
+		both := []model.ServiceReportInput{said(a, model.ServiceRunning, model.HealthOK), said(b, model.ServiceRunning, model.HealthOK)}
+		h.tell(t, model.Running, both...)
 		if got := wantEntries(t, h.world, "shared", 1)[0]; len(got.Owners) != 2 {
 			t.Errorf("its owners are %v", got.Owners)
 		}
-		h.tell(t, muster.Running, said(a, muster.ServiceFailed, muster.HealthBad), both[1])
+		h.tell(t, model.Running, said(a, model.ServiceFailed, model.HealthBad), both[1])
 		if got := wantEntries(t, h.world, "shared", 1)[0]; len(got.Owners) != 1 || got.Owners[0] != string(b.ID) {
 			t.Errorf("its owners are %v", got.Owners)
 		}
-		h.tell(t, muster.Running, said(a, muster.ServiceFailed, muster.HealthBad), said(b, muster.ServiceFailed, muster.HealthBad))
+		h.tell(t, model.Running, said(a, model.ServiceFailed, model.HealthBad), said(b, model.ServiceFailed, model.HealthBad))
 		wantEntries(t, h.world, "shared", 0)
 	})
 }
@@ -249,9 +249,9 @@ func TestGate_ByHand(t *testing.T) {
 		dir := t.TempDir()
 		w := open(t, setup{dir: dir, feed: f})
 		port := 5432
-		in := muster.RegisterInput{Cluster: "prod", Protocol: "tcp", Service: "db", Address: "192.0.2.7", Port: &port}
+		in := model.RegisterInput{Cluster: "prod", Protocol: "tcp", Service: "db", Address: "192.0.2.7", Port: &port}
 		e, _, err := w.Register(ctx, in)
-		if err != nil || e.Priority != muster.DefaultPriority {
+		if err != nil || e.Priority != model.DefaultPriority {
 			t.Fatalf("registered: %+v, %v", e, err)
 		}
 		revision := w.ServerInfo().Revision
@@ -261,10 +261,10 @@ func TestGate_ByHand(t *testing.T) {
 		w.stop()
 		w = open(t, setup{dir: dir, feed: f})
 		wantEntries(t, w, "db", 1)
-		registrar := muster.WithPrincipal(ctx, muster.Principal{Name: "ci", Role: muster.Registrar, Scope: muster.KeyScope{Services: []string{"web*"}}})
-		_, _, err = w.Deregister(registrar, muster.DeregisterInput{Cluster: "prod", Protocol: "tcp", Service: "db", Address: "192.0.2.7", Port: &port})
-		wantCode(t, err, muster.Forbidden)
-		if _, _, err := w.Deregister(ctx, muster.DeregisterInput{Cluster: "prod", Protocol: "tcp", Service: "db", Address: "192.0.2.7", Port: &port}); err != nil {
+		registrar := model.WithPrincipal(ctx, model.Principal{Name: "ci", Role: model.Registrar, Scope: model.KeyScope{Services: []string{"web*"}}})
+		_, _, err = w.Deregister(registrar, model.DeregisterInput{Cluster: "prod", Protocol: "tcp", Service: "db", Address: "192.0.2.7", Port: &port})
+		wantCode(t, err, model.Forbidden)
+		if _, _, err := w.Deregister(ctx, model.DeregisterInput{Cluster: "prod", Protocol: "tcp", Service: "db", Address: "192.0.2.7", Port: &port}); err != nil {
 			t.Fatal(err)
 		}
 		wantEntries(t, w, "db", 0)
@@ -279,9 +279,9 @@ func TestClusterHealth_FeedFlawed(t *testing.T) {
 	for _, flaw := range []string{"", "one of the entries is not taken", ""} {
 		f.turn(flaw)
 		h := w.ClusterHealth()
-		at := slices.IndexFunc(h.Conditions, func(c *muster.Condition) bool { return c.Name == muster.FeedFlawed })
+		at := slices.IndexFunc(h.Conditions, func(c *model.Condition) bool { return c.Name == model.FeedFlawed })
 		switch {
-		case (at >= 0) != (flaw != ""), (h.Status == muster.ClusterDegraded) != (flaw != ""):
+		case (at >= 0) != (flaw != ""), (h.Status == model.ClusterDegraded) != (flaw != ""):
 			t.Errorf("with the flaw %q it is %+v", flaw, h)
 		case at >= 0 && (h.Conditions[at].Reason != flaw || h.Conditions[at].Since.Unix() != 1000):
 			t.Errorf("got %+v", h.Conditions[at])
@@ -293,21 +293,21 @@ func TestClusterHealth_FeedFlawed(t *testing.T) {
 func TestGate_TheSameEntryOfOthers(t *testing.T) {
 	w := open(t, setup{feed: &feed{}})
 	port := 80
-	in := muster.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.5", Port: &port}
+	in := model.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.5", Port: &port}
 	if _, _, err := w.Register(ctx, in); err != nil {
 		t.Fatal(err)
 	}
-	theirs := muster.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.5", Port: &port, Priority: 1}
+	theirs := model.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.5", Port: &port, Priority: 1}
 	if err := w.TakeForeign(ctx, []registry.Foreign{{Subject: "a", Entry: &theirs, Origin: "x"}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, preferred := range []bool{false, true} {
-		found, err := w.Registrations(muster.RegistrationFilter{Service: "web"}, preferred)
-		if err != nil || len(found.Entries) != 1 || !found.Entries[0].Own || found.Entries[0].Priority != muster.DefaultPriority {
+		found, err := w.Registrations(model.RegistrationFilter{Service: "web"}, preferred)
+		if err != nil || len(found.Entries) != 1 || !found.Entries[0].Own || found.Entries[0].Priority != model.DefaultPriority {
 			t.Errorf("preferred %t: found %+v, %v", preferred, found.Entries, err)
 		}
 	}
-	if _, _, err := w.Deregister(ctx, muster.DeregisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.5", Port: &port}); err != nil {
+	if _, _, err := w.Deregister(ctx, model.DeregisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.5", Port: &port}); err != nil {
 		t.Fatal(err)
 	}
 	if found := entries(t, w, "web"); len(found) != 1 || found[0].Own || found[0].Origin != "x" {
@@ -318,7 +318,7 @@ func TestGate_TheSameEntryOfOthers(t *testing.T) {
 func TestGate_ForeignEntries(t *testing.T) {
 	w := open(t, setup{})
 	port := 80
-	entry := muster.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: "2001:db8::5", Port: &port, Priority: 10}
+	entry := model.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: "2001:db8::5", Port: &port, Priority: 10}
 	four := entry
 	four.Address, four.Priority = "192.0.2.5", 20
 	news := []registry.Foreign{{Subject: "a", Entry: &entry, Origin: "x"}, {Subject: "b", Entry: &four}}
@@ -333,7 +333,7 @@ func TestGate_ForeignEntries(t *testing.T) {
 	if len(found) != 2 || found[0].Address != "192.0.2.5" {
 		t.Errorf("found %+v", found)
 	}
-	preferred, err := w.Registrations(muster.RegistrationFilter{Cluster: "*", Service: "web"}, true)
+	preferred, err := w.Registrations(model.RegistrationFilter{Cluster: "*", Service: "web"}, true)
 	if err != nil || len(preferred.Entries) != 1 || preferred.Entries[0].Priority != 10 {
 		t.Errorf("preferred: %+v, %v", preferred, err)
 	}
@@ -349,13 +349,13 @@ func TestGate_ForeignEntries(t *testing.T) {
 func TestGate_AddressAndAnnotationsFromTemplates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
-		s := h.deploy(t, func(in *muster.DeployServiceInput) {
-			in.RegisterWhenStable = []muster.RegistrationSpec{
-				{Cluster: "prod", Protocol: "http", Address: "{{ .Node.Addr }}", Annotations: muster.Map{"on": `{{ if .Service.Publish }}{{ .Node.ID }}{{ else }}{{ .Instance.ID }}{{ end }}`}},
+		s := h.deploy(t, func(in *model.DeployServiceInput) {
+			in.RegisterWhenStable = []model.RegistrationSpec{
+				{Cluster: "prod", Protocol: "http", Address: "{{ .Node.Addr }}", Annotations: model.Map{"on": `{{ if .Service.Publish }}{{ .Node.ID }}{{ else }}{{ .Instance.ID }}{{ end }}`}},
 				{Cluster: "prod", Protocol: "http", Address: "{{ .Node.ID }}"},
 			}
 		})
-		h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+		h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 		got := wantEntries(t, h.world, "web", 1)[0]
 		if got.Address != h.node.Addr || got.Annotations["on"] != string(h.instance.ID) {
 			t.Errorf("the entry is %+v", got)

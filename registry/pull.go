@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/imageref"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 )
 
@@ -21,9 +21,9 @@ type ImageSource interface {
 	// Pull stores an image, and calls order.Keep while it cannot be garbage-collected.
 	Pull(ctx context.Context, order PullOrder) error
 	// Digest returns the digest that the tag of a reference has now.
-	Digest(ctx context.Context, reference string, login muster.RegistryLogin) (string, error)
+	Digest(ctx context.Context, reference string, login model.RegistryLogin) (string, error)
 	// Verify checks that a registry answers and accepts a login.
-	Verify(ctx context.Context, login muster.RegistryLogin) error
+	Verify(ctx context.Context, login model.RegistryLogin) error
 	// HasLayers returns those of the digests whose layers are stored.
 	HasLayers(digests []string) []string
 }
@@ -31,10 +31,10 @@ type ImageSource interface {
 // PullOrder describes a pull.
 type PullOrder struct {
 	Reference     string
-	Login         muster.RegistryLogin
+	Login         model.RegistryLogin
 	Architectures []string
 	Progress      func(bytes, total int64, problem error)
-	Keep          func(muster.Image) error
+	Keep          func(model.Image) error
 }
 
 const (
@@ -57,7 +57,7 @@ type pull struct {
 	done chan struct{}
 
 	// Guarded by pulls.mu.
-	state    muster.ImagePull
+	state    model.ImagePull
 	revision int64
 	err      error
 	ended    time.Time
@@ -80,27 +80,27 @@ func (r *Registry) runPulls(ctx context.Context) error {
 
 func (r *Registry) mayPull(ctx context.Context) error {
 	if r.ImageSource == nil || r.Logins == nil {
-		return muster.Errorf(muster.Invalid, "this server does not pull images: import the image")
+		return model.Errorf(model.Invalid, "this server does not pull images: import the image")
 	}
 	return wholeCluster(ctx)
 }
 
 // PullImage starts to pull an image, or joins a pull of it that runs. It returns the progress when the pull has ended
 // or in.Wait is over. Errors that concern the image or its registry have the detail "registry".
-func (r *Registry) PullImage(ctx context.Context, in muster.PullImageInput) (*muster.ImagePull, int64, error) {
+func (r *Registry) PullImage(ctx context.Context, in model.PullImageInput) (*model.ImagePull, int64, error) {
 	return r.pullImage(ctx, in, false)
 }
 
 // pullImage is PullImage. A caller that cannot keep the id gets the error of a pull that no caller has fetched.
 func (r *Registry) pullImage(
-	ctx context.Context, in muster.PullImageInput, noID bool,
-) (*muster.ImagePull, int64, error) {
+	ctx context.Context, in model.PullImageInput, noID bool,
+) (*model.ImagePull, int64, error) {
 	if err := cmp.Or(in.Validate(), r.mayPull(ctx)); err != nil {
 		return nil, 0, err
 	}
 	ref, _ := imageref.Parse(in.Reference) // validated
 	if ref.Registry == "" && r.opts.DefaultRegistry == "" {
-		return nil, 0, muster.InvalidField("reference", "%s names no registry, and the server has no "+
+		return nil, 0, model.InvalidField("reference", "%s names no registry, and the server has no "+
 			"--default-registry; put the registry before it, as in %s", ref, ref.In(imageref.DockerHub))
 	}
 	job, err := r.joinPull(ctx, cmp.Or(in.Name, imageName(ref, r.opts.DefaultRegistry)), ref, in.ID, noID)
@@ -110,7 +110,7 @@ func (r *Registry) pullImage(
 	select {
 	case <-job.done:
 	case <-ctx.Done():
-	case <-time.After(*cmp.Or(in.Wait, new(muster.MaxPullWait))):
+	case <-time.After(*cmp.Or(in.Wait, new(model.MaxPullWait))):
 	}
 	r.pulls.mu.Lock()
 	defer r.pulls.mu.Unlock()
@@ -147,20 +147,20 @@ func (r *Registry) joinPull(ctx context.Context, name string, ref imageref.Ref, 
 		}
 	}
 	if running >= maxPulls {
-		return nil, muster.Errorf(muster.Unavailable, "the server is pulling %d other images: try again", running)
+		return nil, model.Errorf(model.Unavailable, "the server is pulling %d other images: try again", running)
 	}
 	job := &pull{name: name, done: make(chan struct{})}
-	job.state = muster.ImagePull{ID: rand.Text(), Reference: ref.String()}
-	by := muster.PrincipalOf(ctx)
+	job.state = model.ImagePull{ID: rand.Text(), Reference: ref.String()}
+	by := model.PrincipalOf(ctx)
 	by.Action, by.Target = "pullImage", name
 	r.pulls.jobs[job.state.ID] = job
-	r.pulls.queue <- func(ctx context.Context) { r.runPull(muster.WithPrincipal(ctx, by), job, ref) } // has room
+	r.pulls.queue <- func(ctx context.Context) { r.runPull(model.WithPrincipal(ctx, by), job, ref) } // has room
 	return job, nil
 }
 
 func (r *Registry) runPull(ctx context.Context, job *pull, ref imageref.Ref) {
 	defer close(job.done)
-	var image *muster.Image
+	var image *model.Image
 	var revision int64
 	order := PullOrder{Reference: ref.String(), Architectures: r.Architectures()}
 	order.Progress = func(bytes, total int64, problem error) {
@@ -173,7 +173,7 @@ func (r *Registry) runPull(ctx context.Context, job *pull, ref imageref.Ref) {
 		}
 		job.state.Bytes, job.state.Total = bytes, total
 	}
-	order.Keep = func(i muster.Image) (err error) {
+	order.Keep = func(i model.Image) (err error) {
 		i.Name, i.Source, i.OCI.Reference = job.name, ref.String(), ref.String()
 		image, revision, err = r.PutImage(ctx, i)
 		return err
@@ -183,7 +183,7 @@ func (r *Registry) runPull(ctx context.Context, job *pull, ref imageref.Ref) {
 		err = ofRegistry(r.ImageSource.Pull(ctx, order), ref.Registry)
 	}
 	if err != nil && ctx.Err() != nil {
-		err = muster.Errorf(muster.Unavailable, "the server is stopping: retry in a moment")
+		err = model.Errorf(model.Unavailable, "the server is stopping: retry in a moment")
 	} else if err != nil {
 		r.Logger.Warn("an image could not be pulled", "reference", ref.String(), "err", err)
 	}
@@ -195,7 +195,7 @@ func (r *Registry) runPull(ctx context.Context, job *pull, ref imageref.Ref) {
 
 // ofRegistry marks an error as concerning a registry, and not the connection to this server.
 func ofRegistry(err error, host string) error {
-	known, ok := errors.AsType[*muster.Error](err)
+	known, ok := errors.AsType[*model.Error](err)
 	if !ok {
 		return err
 	}
@@ -209,7 +209,7 @@ func ofRegistry(err error, host string) error {
 func (r *Registry) Architectures() []string {
 	found := map[string]bool{}
 	for n := range r.View().LiveNodes() {
-		if a := n.Architecture(); a != "" && n.Role == muster.Compute {
+		if a := n.Architecture(); a != "" && n.Role == model.Compute {
 			found[a] = true
 		}
 	}

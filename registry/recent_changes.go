@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -24,7 +24,7 @@ type recentChanges struct {
 // next returns the changes since the last call. known is false if the consumer has to visit all objects instead: at
 // the first call, after the state was loaded again, and after very many changes. Call next before taking a view: the
 // view then contains all of these changes.
-func (c *recentChanges) next(ctx context.Context, hub *watch.Hub) (changes []*muster.Change, known bool) {
+func (c *recentChanges) next(ctx context.Context, hub *watch.Hub) (changes []*model.Change, known bool) {
 	epoch, head := hub.Oldest().Epoch, hub.Head().Revision
 	if c.epoch == epoch && c.revision <= head && head-c.revision < mostRecent {
 		changes, source, err := hub.After(ctx, c.revision, mostRecent)

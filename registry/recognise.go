@@ -3,7 +3,7 @@ package registry
 import (
 	"fmt"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -18,16 +18,16 @@ const (
 
 // recognised returns the instance of a reported machine. Its id alone is not sufficient after a restore from a backup,
 // because the lost history may have issued the same id for another instance.
-func (r *Registry) recognised(v View, n *muster.Node, here map[string]*muster.Instance, m *muster.InstanceReportInput) (*muster.Instance, recognition) {
+func (r *Registry) recognised(v View, n *model.Node, here map[string]*model.Instance, m *model.InstanceReportInput) (*model.Instance, recognition) {
 	number, named := m.ID.Number()
 	fork := v.Meta().Lineage.Fork(state.ParseLabel(m.Epoch), v.Head().Revision)
 	if i := here[disk(m.Machine)]; i != nil {
-		if i.ID == m.ID && number > r.issued(v, n, fork, muster.InstanceSequence) {
+		if i.ID == m.ID && number > r.issued(v, n, fork, model.InstanceSequence) {
 			return nil, isFound // i was created after the backup and has not been launched yet
 		}
 		return i, isOurs
 	}
-	if !named || fork != nil && fork.Sequences == nil || number > r.issued(v, n, fork, muster.InstanceSequence) {
+	if !named || fork != nil && fork.Sequences == nil || number > r.issued(v, n, fork, model.InstanceSequence) {
 		return nil, isFound
 	}
 	i := v.Instance(m.ID)
@@ -36,7 +36,7 @@ func (r *Registry) recognised(v View, n *muster.Node, here map[string]*muster.In
 		return nil, isFound // it is unknown whether it was to be terminated
 	case fork != nil:
 		return nil, isFound // the instance with this id is deleted, has another disk, or is on another node
-	case i == nil, i.NodeUID == n.UID, i.Status == muster.Terminated:
+	case i == nil, i.NodeUID == n.UID, i.Status == model.Terminated:
 		return i, isOurs
 	}
 	return i, isElsewhere
@@ -45,7 +45,7 @@ func (r *Registry) recognised(v View, n *muster.Node, here map[string]*muster.In
 // issued returns the highest number of a sequence that a machine on this node can have received from the present
 // history. A node gets no assignments before its first report to this server process, so until then it has no id that
 // was issued after the server's start.
-func (r *Registry) issued(v View, n *muster.Node, fork *muster.ServerStart, sequence string) int64 {
+func (r *Registry) issued(v View, n *model.Node, fork *model.ServerStart, sequence string) int64 {
 	highest := v.Meta().Sequences[sequence]
 	if fork != nil && fork.Sequences != nil {
 		highest = min(highest, fork.Sequences[sequence])
@@ -58,7 +58,7 @@ func (r *Registry) issued(v View, n *muster.Node, fork *muster.ServerStart, sequ
 
 // applied returns a function that reports whether the node's agent has applied the assignments of a revision of the
 // present history.
-func (r *Registry) applied(v View, n *muster.Node, in *muster.ReportInstancesInput) func(revision int64) bool {
+func (r *Registry) applied(v View, n *model.Node, in *model.ReportInstancesInput) func(revision int64) bool {
 	l := v.Meta().Lineage
 	fork := l.Fork(state.ParseLabel(in.Epoch), v.Head().Revision)
 	if in.Epoch == "" && len(l.Former) > 0 && r.beats.owesReport(n.UID) {
@@ -74,15 +74,15 @@ func (r *Registry) applied(v View, n *muster.Node, in *muster.ReportInstancesInp
 
 // caughtUp updates an instance that the lost history started again after the backup to the generation that its node
 // has.
-func (r *Registry) caughtUp(v View, w *Writes, i *muster.Instance, m *muster.InstanceReportInput) *muster.Instance {
+func (r *Registry) caughtUp(v View, w *Writes, i *model.Instance, m *model.InstanceReportInput) *model.Instance {
 	fork := v.Meta().Lineage.Fork(state.ParseLabel(m.Epoch), v.Head().Revision)
-	if fork == nil || m.Generation <= i.Generation || i.Status == muster.Terminating || i.Status == muster.Unknown {
+	if fork == nil || m.Generation <= i.Generation || i.Status == model.Terminating || i.Status == model.Unknown {
 		return i
 	}
 	next := i.Clone()
 	next.Generation, next.Machine, next.DrainUntil = m.Generation, m.Machine, nil
-	if m.Status == muster.Running || m.Status == muster.Provisioning {
-		next.Status, next.StatusReason, next.Desired, next.Reserved = muster.Provisioning, "", muster.WantRunning, true
+	if m.Status == model.Running || m.Status == model.Provisioning {
+		next.Status, next.StatusReason, next.Desired, next.Reserved = model.Provisioning, "", model.WantRunning, true
 		next.PID, next.ExitCode, next.EndedAt, next.Output = nil, nil, nil, ""
 	}
 	w.Assign(next, "its node has restarted it since the backup")
@@ -91,16 +91,16 @@ func (r *Registry) caughtUp(v View, w *Writes, i *muster.Instance, m *muster.Ins
 
 // makeRoom gives instances that are not on their node yet another machine name or address if a found machine has
 // theirs. It marks them as reported, because they cannot be in the report yet.
-func (r *Registry) makeRoom(v View, w *Writes, n *muster.Node, found []*muster.Instance, reported map[muster.InstanceID]bool) {
+func (r *Registry) makeRoom(v View, w *Writes, n *model.Node, found []*model.Instance, reported map[model.InstanceID]bool) {
 	disks, addresses := map[string]bool{}, map[string]bool{}
 	for _, f := range found {
 		disks[disk(f.Machine)], addresses[f.Addr] = true, true
 	}
 	for i := range v.InstancesOn(n.UID) {
 		number, _ := i.ID.Number()
-		younger := r.start != nil && r.beats.owesReport(n.UID) && number > r.start.Sequences[muster.InstanceSequence]
+		younger := r.start != nil && r.beats.owesReport(n.UID) && number > r.start.Sequences[model.InstanceSequence]
 		named := disks[disk(i.Machine)]
-		if i.Status == muster.Terminated || !named && !(younger && addresses[i.Addr]) {
+		if i.Status == model.Terminated || !named && !(younger && addresses[i.Addr]) {
 			continue
 		}
 		reported[i.ID] = true

@@ -10,14 +10,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/agentport"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Registered is the result of a registration.
 type Registered struct {
-	Node     *muster.Node
+	Node     *model.Node
 	Remove   []string // machines of terminated instances, which the agent must remove
 	Revision int64
 }
@@ -25,7 +25,7 @@ type Registered struct {
 // RegisterNode registers a new or returning node with its inventory in one commit. ALREADY_EXISTS: another machine has
 // the name; SUPERSEDED: a newer start of the agent is registered; DUPLICATE_IDENTITY: another live agent has the same
 // identity; FORBIDDEN: an operator removed the node.
-func (r *Registry) RegisterNode(ctx context.Context, in muster.RegisterNodeInput) (*Registered, error) {
+func (r *Registry) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*Registered, error) {
 	if err := in.Validate(); err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (r *Registry) RegisterNode(ctx context.Context, in muster.RegisterNodeInput
 		return nil, err
 	}
 	fresh := newUID()
-	joined := muster.PrincipalOf(ctx).NodeUID
+	joined := model.PrincipalOf(ctx).NodeUID
 	if joined != "" {
 		in.UID, fresh = &joined, joined
 		for k := range r.View().KeysOf(joined) {
@@ -46,7 +46,7 @@ func (r *Registry) RegisterNode(ctx context.Context, in muster.RegisterNodeInput
 	if err := r.checkIdentity(ctx, &in); err != nil {
 		return nil, err
 	}
-	inventory := muster.ReportInstancesInput{Epoch: in.Epoch, AppliedRevision: in.AppliedRevision, Instances: in.Instances}
+	inventory := model.ReportInstancesInput{Epoch: in.Epoch, AppliedRevision: in.AppliedRevision, Instances: in.Instances}
 	if n := r.View().NodeByUID(value(in.UID)); n != nil {
 		if err := r.checkHistory(ctx, n, &inventory); err != nil {
 			return nil, err
@@ -89,7 +89,7 @@ func (r *Registry) RegisterNode(ctx context.Context, in muster.RegisterNodeInput
 
 // agentRestarted reports whether a registration is the first since the agent restarted. It returns false for agents
 // that advertise no features, because their registration may omit their machines.
-func agentRestarted(before *muster.Node, in *muster.RegisterNodeInput) bool {
+func agentRestarted(before *model.Node, in *model.RegisterNodeInput) bool {
 	return before != nil && len(in.Features) > 0 && (in.Incarnation != before.Incarnation || in.BootID != before.BootID)
 }
 
@@ -101,15 +101,15 @@ func value[T any](p *T) (v T) {
 	return v
 }
 
-func newUID() muster.NodeUID {
+func newUID() model.NodeUID {
 	var raw [16]byte
 	_, _ = rand.Read(raw[:]) // never fails
-	return muster.NodeUID("n-" + hex.EncodeToString(raw[:]))
+	return model.NodeUID("n-" + hex.EncodeToString(raw[:]))
 }
 
 // recognise finds the uid of an agent that does not know it, because the answer to its first registration got lost. It
 // looks for a node with the same birth token. It does the same for an agent with a uid of another registry.
-func recognise(v View, in *muster.RegisterNodeInput) {
+func recognise(v View, in *model.RegisterNodeInput) {
 	if in.BirthToken == "" || in.UID != nil && v.NodeByUID(*in.UID) != nil {
 		return
 	}
@@ -119,7 +119,7 @@ func recognise(v View, in *muster.RegisterNodeInput) {
 }
 
 // birthHash returns the hash under which a birth token is stored, or "" when there is none.
-func birthHash(in *muster.RegisterNodeInput) string {
+func birthHash(in *model.RegisterNodeInput) string {
 	if in.BirthToken == "" {
 		return ""
 	}
@@ -128,8 +128,8 @@ func birthHash(in *muster.RegisterNodeInput) string {
 }
 
 // registering returns the node that registers again, or nil when it is new.
-func registering(ctx context.Context, v View, in *muster.RegisterNodeInput) (*muster.Node, error) {
-	var before *muster.Node
+func registering(ctx context.Context, v View, in *model.RegisterNodeInput) (*model.Node, error) {
+	var before *model.Node
 	if in.UID != nil {
 		before = v.NodeByUID(*in.UID)
 	}
@@ -139,7 +139,7 @@ func registering(ctx context.Context, v View, in *muster.RegisterNodeInput) (*mu
 			return nil, err
 		}
 		switch {
-		case before.Status == muster.Removed:
+		case before.Status == model.Removed:
 			return nil, removed(ctx, before)
 		case in.Incarnation < before.Incarnation:
 			return nil, superseded(before)
@@ -147,7 +147,7 @@ func registering(ctx context.Context, v View, in *muster.RegisterNodeInput) (*mu
 	}
 	other := v.LiveNode(string(in.ID))
 	if other != nil && (before == nil || other.UID != before.UID) {
-		return nil, muster.Errorf(muster.AlreadyExists,
+		return nil, model.Errorf(model.AlreadyExists,
 			"another machine (%s) is registered as node %s: give this agent another --id, or remove that node first",
 			other.Addr, in.ID)
 	}
@@ -156,22 +156,22 @@ func registering(ctx context.Context, v View, in *muster.RegisterNodeInput) (*mu
 
 // removed returns the error for a node that an operator removed, with the steps to take it back. When the server
 // requires keys, forgetting a node revokes its key, so it also needs a new token.
-func removed(ctx context.Context, n *muster.Node) error {
+func removed(ctx context.Context, n *model.Node) error {
 	then := "and start its agent again"
-	if muster.PrincipalOf(ctx).NodeUID != "" {
+	if model.PrincipalOf(ctx).NodeUID != "" {
 		then = "then muster token create, and here muster agent --join TOKEN@HOST"
 	}
-	return muster.Errorf(muster.Forbidden,
+	return model.Errorf(model.Forbidden,
 		"node %s was removed by an operator: to take the node back with its instances, run muster node forget %s, %s",
 		n.ID, n.UID, then)
 }
 
-func (r *Registry) registered(v View, before *muster.Node, in *muster.RegisterNodeInput, fresh muster.NodeUID) (*muster.Node, string, error) {
+func (r *Registry) registered(v View, before *model.Node, in *model.RegisterNodeInput, fresh model.NodeUID) (*model.Node, string, error) {
 	subnet, err := r.subnetOf(v, before, in)
 	if err != nil {
 		return nil, "", err
 	}
-	n, reason := &muster.Node{UID: fresh, Schedulable: true, RegisteredAt: state.Stamp(r.opts.Now())}, "registered"
+	n, reason := &model.Node{UID: fresh, Schedulable: true, RegisteredAt: state.Stamp(r.opts.Now())}, "registered"
 	if before != nil {
 		n, reason = before.Clone(), "registered again"
 		if before.Addr != in.Addr {
@@ -183,22 +183,22 @@ func (r *Registry) registered(v View, before *muster.Node, in *muster.RegisterNo
 	n.BirthHash = birthHash(in)
 	n.CPUCount, n.MemoryMB, n.AgentLabels = in.CPUCount, in.MemoryMB, orEmpty(in.Labels)
 	if n.LabelEdits == nil {
-		n.LabelEdits = muster.Edits{}
+		n.LabelEdits = model.Edits{}
 	}
 	n.Labels = n.AgentLabels.Edited(n.LabelEdits)
 	n.HostPaths, n.DiskLimits = sorted(in.HostPaths), in.DiskLimits
 	n.Features = slices.Compact(slices.Sorted(slices.Values(in.Features)))
 	n, _ = applyReportedVolumes(v, n, in.Volumes, in.VolumeDirectories)
 	n.Images, n.Version, n.BootID, n.Incarnation = sorted(in.Images), in.Version, in.BootID, in.Incarnation
-	n.Status, n.StatusReason, n.Forgotten = muster.Healthy, "", false
+	n.Status, n.StatusReason, n.Forgotten = model.Healthy, "", false
 	return n, reason, nil
 }
 
 // welcome gives a new node the labels of the join token that it used.
-func welcome(v View, n *muster.Node) {
+func welcome(v View, n *model.Node) {
 	for k := range v.KeysOf(n.UID) {
 		for t := range v.Tokens() {
-			if !slices.ContainsFunc(t.Used, func(u muster.TokenUse) bool { return u.Key == k.ID }) {
+			if !slices.ContainsFunc(t.Used, func(u model.TokenUse) bool { return u.Key == k.ID }) {
 				continue
 			}
 			for name, value := range t.Labels {
@@ -209,7 +209,7 @@ func welcome(v View, n *muster.Node) {
 	}
 }
 
-func sameNode(a, b *muster.Node) bool {
+func sameNode(a, b *model.Node) bool {
 	return a.ID == b.ID && a.Hostname == b.Hostname && a.Addr == b.Addr &&
 		a.Port == b.Port && a.Secure == b.Secure && a.Role == b.Role &&
 		a.CPUCount == b.CPUCount && a.MemoryMB == b.MemoryMB && maps.Equal(a.AgentLabels, b.AgentLabels) &&
@@ -220,9 +220,9 @@ func sameNode(a, b *muster.Node) bool {
 		a.Incarnation == b.Incarnation && a.Status == b.Status && a.BirthHash == b.BirthHash
 }
 
-func orEmpty(m muster.Map) muster.Map {
+func orEmpty(m model.Map) model.Map {
 	if m == nil {
-		return muster.Map{}
+		return model.Map{}
 	}
 	return m
 }
@@ -238,7 +238,7 @@ func sorted(s []string) []string {
 
 // checkIdentity detects two agents with copies of the same state directory. When a known node registers from a new
 // address while its old one still sends heartbeats, it asks the agent at the old address for its identity.
-func (r *Registry) checkIdentity(ctx context.Context, in *muster.RegisterNodeInput) error {
+func (r *Registry) checkIdentity(ctx context.Context, in *model.RegisterNodeInput) error {
 	if in.UID == nil {
 		return nil
 	}
@@ -262,9 +262,9 @@ func (r *Registry) checkIdentity(ctx context.Context, in *muster.RegisterNodeInp
 		return nil
 	}
 	own := "remove the file agent.json in it to register this machine as a new node"
-	if muster.PrincipalOf(ctx).NodeUID != "" {
+	if model.PrincipalOf(ctx).NodeUID != "" {
 		own = "to register this machine as a new node, run muster token create, and here muster agent --id ANOTHER --join TOKEN@HOST"
 	}
-	return muster.Errorf(muster.DuplicateIdentity,
+	return model.Errorf(model.DuplicateIdentity,
 		"node %s already runs at %s:%d: this agent has a copy of its state directory; %s", n.ID, n.Addr, n.Port, own)
 }

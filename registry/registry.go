@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/series"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/liveness"
@@ -54,7 +54,7 @@ type Registry struct {
 	past    *past
 	present *Registry
 
-	start   *muster.ServerStart // the start of this server; nil: the store does not record starts
+	start   *model.ServerStart // the start of this server; nil: the store does not record starts
 	pulse   *liveness.Pulse
 	silent  savedSilence
 	peers   peerLog
@@ -126,7 +126,7 @@ func (r *Registry) reload(ctx context.Context) error {
 
 // newestAt returns the time of the newest change, so that the time of later changes never decreases after a restart. It
 // returns zero when the log no longer has the change.
-func (r *Registry) newestAt(ctx context.Context, s *muster.State) (time.Time, error) {
+func (r *Registry) newestAt(ctx context.Context, s *model.State) (time.Time, error) {
 	if s.Head == s.Floor {
 		return time.Time{}, nil
 	}
@@ -184,15 +184,15 @@ func (r *Registry) Run(ctx context.Context) error {
 
 // mutate runs a mutation as the context's principal and returns its revision.
 func (r *Registry) mutate(ctx context.Context, m Mutation) (int64, error) {
-	p := muster.PrincipalOf(ctx)
+	p := model.PrincipalOf(ctx)
 	return r.commits.Submit(ctx, p.Actor(), r.admitting(p, r.audited(p, m)))
 }
 
 // admitting runs m only if the caller's key is still valid at the commit, so no change of a key follows its revocation.
-func (r *Registry) admitting(p muster.Principal, m Mutation) Mutation {
+func (r *Registry) admitting(p model.Principal, m Mutation) Mutation {
 	return func(v View, w *Writes) error {
 		if !r.admitted(v, p) {
-			return muster.Errorf(muster.Unauthenticated,
+			return model.Errorf(model.Unauthenticated,
 				"%s was revoked or expired during the request: nothing was changed", p.Name)
 		}
 		return m(v, w)
@@ -200,14 +200,14 @@ func (r *Registry) admitting(p muster.Principal, m Mutation) Mutation {
 }
 
 // observed runs a mutation with the observations of a node's agent.
-func (r *Registry) observed(ctx context.Context, node muster.NodeID, m Mutation) (int64, error) {
-	p := muster.PrincipalOf(ctx)
+func (r *Registry) observed(ctx context.Context, node model.NodeID, m Mutation) (int64, error) {
+	p := model.PrincipalOf(ctx)
 	return r.commits.Submit(ctx,
-		muster.Actor{Name: "node " + string(node), Key: p.Key, Addr: p.Addr}, r.admitting(p, m))
+		model.Actor{Name: "node " + string(node), Key: p.Key, Addr: p.Addr}, r.admitting(p, m))
 }
 
 // itself is the actor of the registry's own changes.
-var itself = muster.Actor{Name: "muster"}
+var itself = model.Actor{Name: "muster"}
 
 // system runs a mutation of the registry itself.
 func (r *Registry) system(ctx context.Context, m Mutation) error {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
 	"github.com/muster-cloud/muster/registry/watch"
@@ -18,7 +18,7 @@ import (
 // agents is a fake of what the registry calls: it remembers nudges.
 type agents struct {
 	nudged   atomic.Int64
-	identity func(addr string, port int) (muster.NodeUID, int64, error)
+	identity func(addr string, port int) (model.NodeUID, int64, error)
 }
 
 func (a *agents) Nudge(context.Context, registry.Nudge) error {
@@ -26,7 +26,7 @@ func (a *agents) Nudge(context.Context, registry.Nudge) error {
 	return nil
 }
 
-func (a *agents) Identify(_ context.Context, n *muster.Node) (muster.NodeUID, int64, error) {
+func (a *agents) Identify(_ context.Context, n *model.Node) (model.NodeUID, int64, error) {
 	if a.identity == nil {
 		return "", 0, fmt.Errorf("nobody answers at %s:%d", n.Addr, n.Port)
 	}
@@ -111,13 +111,13 @@ func open(t testing.TB, s setup) *world {
 
 // as is a context of the named caller.
 func as(name string) context.Context {
-	return muster.WithPrincipal(context.Background(), muster.Principal{Name: name, Role: muster.Admin})
+	return model.WithPrincipal(context.Background(), model.Principal{Name: name, Role: model.Admin})
 }
 
 var ctx = as("alice")
 
 // join registers a compute node that has the image "minimal".
-func (w *world) join(t testing.TB, id string, cpus, memory int) *muster.Node {
+func (w *world) join(t testing.TB, id string, cpus, memory int) *model.Node {
 	t.Helper()
 	out, err := w.RegisterNode(ctx, nodeInput(id, cpus, memory))
 	if err != nil {
@@ -126,18 +126,18 @@ func (w *world) join(t testing.TB, id string, cpus, memory int) *muster.Node {
 	return out.Node
 }
 
-func nodeInput(id string, cpus, memory int) muster.RegisterNodeInput {
-	return muster.RegisterNodeInput{
-		ID: muster.NodeID(id), Hostname: id, Addr: "127.0.0.1", Port: 8080, Role: muster.Compute,
+func nodeInput(id string, cpus, memory int) model.RegisterNodeInput {
+	return model.RegisterNodeInput{
+		ID: model.NodeID(id), Hostname: id, Addr: "127.0.0.1", Port: 8080, Role: model.Compute,
 		CPUCount: cpus, MemoryMB: memory, Incarnation: 1, Images: []string{"minimal"},
 	}
 }
 
-func launch(t muster.InstanceType) muster.LaunchInstanceInput {
-	return muster.LaunchInstanceInput{Type: t, Image: "minimal"}
+func launch(t model.InstanceType) model.LaunchInstanceInput {
+	return model.LaunchInstanceInput{Type: t, Image: "minimal"}
 }
 
-func (w *world) launch(t testing.TB, in muster.LaunchInstanceInput) *muster.Instance {
+func (w *world) launch(t testing.TB, in model.LaunchInstanceInput) *model.Instance {
 	t.Helper()
 	i, _, err := w.LaunchInstance(ctx, in)
 	if err != nil {
@@ -147,16 +147,16 @@ func (w *world) launch(t testing.TB, in muster.LaunchInstanceInput) *muster.Inst
 }
 
 // report says that each of a node's instances is in the status given.
-func (w *world) report(t testing.TB, n *muster.Node, sequence int64, statuses map[muster.InstanceID]muster.InstanceStatus) []string {
+func (w *world) report(t testing.TB, n *model.Node, sequence int64, statuses map[model.InstanceID]model.InstanceStatus) []string {
 	t.Helper()
 	info := w.ServerInfo()
-	in := muster.ReportInstancesInput{
+	in := model.ReportInstancesInput{
 		UID: n.UID, Incarnation: n.Incarnation, Sequence: sequence, Epoch: info.Epoch,
-		AppliedRevision: w.DesiredRevision(n), Instances: []muster.InstanceReportInput{},
+		AppliedRevision: w.DesiredRevision(n), Instances: []model.InstanceReportInput{},
 	}
 	for id, status := range statuses {
 		i := w.Instance(id)
-		in.Instances = append(in.Instances, muster.InstanceReportInput{
+		in.Instances = append(in.Instances, model.InstanceReportInput{
 			Machine: i.Machine, Epoch: info.Epoch, ID: id, Generation: i.Generation, Status: status, Reason: "as the test says",
 		})
 	}
@@ -168,21 +168,21 @@ func (w *world) report(t testing.TB, n *muster.Node, sequence int64, statuses ma
 }
 
 // returns has a node tell that nothing is known of it yet, as after a restart of server and agent.
-func (w *world) returns(t testing.TB, n *muster.Node) {
+func (w *world) returns(t testing.TB, n *model.Node) {
 	t.Helper()
-	if _, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{UID: n.UID, Incarnation: n.Incarnation}); err != nil {
+	if _, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{UID: n.UID, Incarnation: n.Incarnation}); err != nil {
 		t.Fatalf("report: %v", err)
 	}
 }
 
-func wantCode(t testing.TB, err error, code muster.Code) {
+func wantCode(t testing.TB, err error, code model.Code) {
 	t.Helper()
-	if muster.CodeOf(err) != code {
-		t.Fatalf("got %s (%v), want %s", muster.CodeOf(err), err, code)
+	if model.CodeOf(err) != code {
+		t.Fatalf("got %s (%v), want %s", model.CodeOf(err), err, code)
 	}
 }
 
-func wantStatus(t testing.TB, w *world, id muster.InstanceID, s muster.InstanceStatus) *muster.Instance {
+func wantStatus(t testing.TB, w *world, id model.InstanceID, s model.InstanceStatus) *model.Instance {
 	t.Helper()
 	i := w.Instance(id)
 	if i == nil || i.Status != s {
@@ -197,7 +197,7 @@ func TestRegistry_RefusesContradictingOptions(t *testing.T) {
 		"a network with host bits":    {InstanceNetwork: netip.MustParsePrefix("10.0.0.1/16")},
 		"an IPv6 network":             {InstanceNetwork: netip.MustParsePrefix("fd00::/16")},
 	} {
-		t.Run(name, func(t *testing.T) { wantCode(t, o.Validate(), muster.Invalid) })
+		t.Run(name, func(t *testing.T) { wantCode(t, o.Validate(), model.Invalid) })
 	}
 }
 
@@ -205,8 +205,8 @@ func TestRegistry_SurvivesARestart(t *testing.T) {
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	n := w.join(t, "n1", 4, 4096)
-	i := w.launch(t, launch(muster.Small))
-	w.report(t, n, 1, map[muster.InstanceID]muster.InstanceStatus{i.ID: muster.Running})
+	i := w.launch(t, launch(model.Small))
+	w.report(t, n, 1, map[model.InstanceID]model.InstanceStatus{i.ID: model.Running})
 	before := w.ServerInfo()
 	w.stop()
 
@@ -215,14 +215,14 @@ func TestRegistry_SurvivesARestart(t *testing.T) {
 	if after.Cursor != before.Cursor || after.ClusterUID != before.ClusterUID {
 		t.Fatalf("history: %+v, want %+v", after, before)
 	}
-	wantStatus(t, w, i.ID, muster.Running)
+	wantStatus(t, w, i.ID, model.Running)
 	if held := w.Allocated(n); held.MemoryMB != 512 || held.Instances != 1 {
 		t.Errorf("allocated after the restart: %+v", held)
 	}
 	if got := w.Node("n1"); got == nil || got.LastSeen.IsZero() {
 		t.Errorf("the node's last beat was not flushed at shutdown: %+v", got)
 	}
-	if next := w.launch(t, launch(muster.Nano)); next.ID != "i-2" {
+	if next := w.launch(t, launch(model.Nano)); next.ID != "i-2" {
 		t.Errorf("next id is %s, want i-2", next.ID)
 	}
 }
@@ -230,20 +230,20 @@ func TestRegistry_SurvivesARestart(t *testing.T) {
 func TestRegistry_ReadsIssueNoSQL(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 8, 8192)
-	i := w.launch(t, launch(muster.Nano))
+	i := w.launch(t, launch(model.Nano))
 	before := w.store.Statements()
 	for range 10 {
 		w.Instance(i.ID)
 		w.Node("n1")
 		w.ClusterHealth()
 		uid := string(n.UID)
-		if _, err := w.Instances(&muster.InstanceFilter{NodeID: &uid}, muster.PageInput{}); err != nil {
+		if _, err := w.Instances(&model.InstanceFilter{NodeID: &uid}, model.PageInput{}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := w.Assignments(t.Context(), n.UID, n.Incarnation); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: 1}); err != nil {
+		if _, err := w.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1}); err != nil {
 			t.Fatal(err)
 		}
 	}

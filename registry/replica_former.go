@@ -7,26 +7,26 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // formerReplica returns why a new replica that must not run twice has to wait, or "". After the server was restored
 // from a backup, or a node has joined again, its predecessor may run as an instance that belongs to no app.
-func (r *Registry) formerReplica(v View, release *muster.Release, i *muster.Instance) string {
+func (r *Registry) formerReplica(v View, release *model.Release, i *model.Instance) string {
 	if !release.KeepsData() && !release.Exclusive {
 		return ""
 	}
 	for other := range v.InstancesNamed(i.Name) {
-		shares := slices.ContainsFunc(other.Volumes, func(m muster.VolumeMount) bool {
+		shares := slices.ContainsFunc(other.Volumes, func(m model.VolumeMount) bool {
 			return slices.Contains(i.Volumes, m) && !isSetAside(v, other.NodeUID, m.Name)
 		})
-		conflicts := shares || release.Exclusive && other.Status == muster.Unknown
+		conflicts := shares || release.Exclusive && other.Status == model.Unknown
 		if conflicts && other.Reserved && replicaIn(v, other) == nil {
 			return fmt.Sprintf("instance %s has its name, and may be a former replica. To let the app take over, run "+
 				"muster instance terminate %[1]s", other.ID)
 		}
 	}
-	if !v.Holds(muster.Restored) {
+	if !v.Holds(model.Restored) {
 		return ""
 	}
 	if i.Lease > 0 && time.Since(r.grants.opened) < withMargin(i.Lease) {
@@ -43,7 +43,7 @@ func (r *Registry) formerReplica(v View, release *muster.Release, i *muster.Inst
 
 // followNode moves a job that sets a volume aside to the node that has the volume now. A machine that was removed or
 // forgotten joins again as a new node, on which the old replica is an UNKNOWN instance.
-func (r *Registry) followNode(v View, w *Writes, j *muster.VolumeJob, old *muster.Node) {
+func (r *Registry) followNode(v View, w *Writes, j *model.VolumeJob, old *model.Node) {
 	name := j.Volumes[0].Name
 	for n := range storing(v) {
 		if !hasFormerCopy(v, n, j.Volumes[0], old) {
@@ -52,9 +52,9 @@ func (r *Registry) followNode(v View, w *Writes, j *muster.VolumeJob, old *muste
 		j = j.Clone()
 		j.NodeUID, j.Node = n.UID, n.ID
 		w.VolumeJob(j, "its node has joined again")
-		changeRecord(v, w, name, "the node of a kept volume has joined again", func(o *muster.VolumeRecord) {
+		changeRecord(v, w, name, "the node of a kept volume has joined again", func(o *model.VolumeRecord) {
 			o.Kept = slices.Clone(o.Kept)
-			if k := slices.Index(o.Kept, muster.KeptVolume{Name: j.Volumes[0].KeptAs, Node: old.ID}); k >= 0 {
+			if k := slices.Index(o.Kept, model.KeptVolume{Name: j.Volumes[0].KeptAs, Node: old.ID}); k >= 0 {
 				o.Kept[k].Node = n.ID
 			}
 		})
@@ -64,7 +64,7 @@ func (r *Registry) followNode(v View, w *Writes, j *muster.VolumeJob, old *muste
 }
 
 // hasFormerCopy reports whether a node has the copy of a volume that a job was to set aside on the node old.
-func hasFormerCopy(v View, n *muster.Node, o muster.JobVolume, old *muster.Node) bool {
+func hasFormerCopy(v View, n *model.Node, o model.JobVolume, old *model.Node) bool {
 	record := v.VolumeRecord(o.Name)
 	switch {
 	case record == nil || n.UID == record.Home || !n.HasVolume(o.Name) || isSetAside(v, n.UID, o.Name):
@@ -79,7 +79,7 @@ func hasFormerCopy(v View, n *muster.Node, o muster.JobVolume, old *muster.Node)
 }
 
 // hasLiveReplica reports whether a replica that is not being removed mounts a volume on a node.
-func hasLiveReplica(v View, n *muster.Node, name string) bool {
+func hasLiveReplica(v View, n *model.Node, name string) bool {
 	for i := range volumeUsers(v, n.UID, name) {
 		if !isEnding(replicaIn(v, i), i) {
 			return true
@@ -98,16 +98,16 @@ func (r *Registry) setAsideReturned(v View, w *Writes, name string) error {
 		}
 		for j := range v.OpenVolumeJobs() {
 			old := v.NodeByUID(j.NodeUID)
-			left := old != nil && (old.Status == muster.Removed || old.Forgotten)
-			if left && j.Kind == muster.SetAsideJob && j.Volumes[0].VolumeID == id {
+			left := old != nil && (old.Status == model.Removed || old.Forgotten)
+			if left && j.Kind == model.SetAsideJob && j.Volumes[0].VolumeID == id {
 				return nil // followNode moves that job
 			}
 		}
-		keptAs := r.keptName(name, muster.VolumeJobIDOf(v.Meta().Sequences[muster.VolumeJobSequence]+1))
-		changeRecord(v, w, name, "a former copy has returned", func(o *muster.VolumeRecord) {
-			o.Kept = append(slices.Clone(o.Kept), muster.KeptVolume{Name: keptAs, Node: n.ID})
+		keptAs := r.keptName(name, model.VolumeJobIDOf(v.Meta().Sequences[model.VolumeJobSequence]+1))
+		changeRecord(v, w, name, "a former copy has returned", func(o *model.VolumeRecord) {
+			o.Kept = append(slices.Clone(o.Kept), model.KeptVolume{Name: keptAs, Node: n.ID})
 		})
-		r.setAside(w, n.UID, muster.JobVolume{As: name, KeptAs: keptAs, VolumeID: id})
+		r.setAside(w, n.UID, model.JobVolume{As: name, KeptAs: keptAs, VolumeID: id})
 		r.terminateFormerReplicas(v, w, n, name)
 		return nil
 	}
@@ -115,16 +115,16 @@ func (r *Registry) setAsideReturned(v View, w *Writes, name string) error {
 }
 
 // terminateFormerReplicas terminates the UNKNOWN instances on a node that were replicas with a volume.
-func (r *Registry) terminateFormerReplicas(v View, w *Writes, n *muster.Node, name string) {
+func (r *Registry) terminateFormerReplicas(v View, w *Writes, n *model.Node, name string) {
 	a := v.AppAt(v.VolumeRecord(name).App)
 	for i := range volumeUsers(v, n.UID, name) {
-		if a != nil && i.Status == muster.Unknown && isReplicaName(a, i.Name) {
+		if a != nil && i.Status == model.Unknown && isReplicaName(a, i.Name) {
 			r.terminate(v, w, i, "its app was recovered elsewhere")
 		}
 	}
 }
 
-func isReplicaName(a *muster.App, name string) bool {
+func isReplicaName(a *model.App, name string) bool {
 	number, err := strconv.Atoi(strings.TrimPrefix(name, a.Name+"-"))
-	return err == nil && name == muster.ReplicaName(a.Name, number)
+	return err == nil && name == model.ReplicaName(a.Name, number)
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/rollout"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -15,32 +15,32 @@ const restartDelay = 10 * time.Second
 
 // observedApp is an app with its replicas at one moment.
 type observedApp struct {
-	app            *muster.App
-	target         *muster.Release // nil: none
+	app            *model.App
+	target         *model.Release // nil: none
 	state          rollout.App
-	services       map[string]*muster.Service // by id
-	failures       map[string]string          // why a replica has failed, by id
-	refusals       map[int]string             // why a replica has no room, by number
-	expired        []*muster.Instance         // of removed replicas whose lease has expired
-	placer         *placer                    // nil until it is needed
-	stopFirstHelps bool                       // a replacement without room would fit after the end of its predecessor
-	due            time.Duration              // until the passing of time alone changes the state; 0: never
+	services       map[string]*model.Service // by id
+	failures       map[string]string         // why a replica has failed, by id
+	refusals       map[int]string            // why a replica has no room, by number
+	expired        []*model.Instance         // of removed replicas whose lease has expired
+	placer         *placer                   // nil until it is needed
+	stopFirstHelps bool                      // a replacement without room would fit after the end of its predecessor
+	due            time.Duration             // until the passing of time alone changes the state; 0: never
 }
 
 // observeApp translates the state of the registry into the input of rollout.Next.
-func (r *Registry) observeApp(v View, a *muster.App) *observedApp {
+func (r *Registry) observeApp(v View, a *model.App) *observedApp {
 	o := &observedApp{
 		app: a, target: v.Release(a.ID, a.TargetRelease),
-		services: map[string]*muster.Service{}, failures: map[string]string{}, refusals: map[int]string{},
+		services: map[string]*model.Service{}, failures: map[string]string{}, refusals: map[int]string{},
 		state: rollout.App{
-			Replicas: a.Replicas, Stopped: a.Desired != muster.WantRunning, Paused: a.Paused,
+			Replicas: a.Replicas, Stopped: a.Desired != model.WantRunning, Paused: a.Paused,
 			Target: a.TargetRelease, Current: a.CurrentRelease, Baseline: a.Baseline,
 			Surge: a.Rollout.Surge, Unavailable: a.Rollout.Unavailable,
 			NoRoom: map[int]bool{}, NoRoomInstead: map[int]bool{},
 		},
 	}
 	o.state.Prepared = o.target == nil || o.target.Prepared
-	for _, release := range []*muster.Release{o.target, v.Release(a.ID, a.CurrentRelease)} {
+	for _, release := range []*model.Release{o.target, v.Release(a.ID, a.CurrentRelease)} {
 		if release != nil && release.Exclusive {
 			o.state.Exclusive, o.state.Surge, o.state.Unavailable = true, 0, max(a.Rollout.Unavailable, 1)
 		}
@@ -50,7 +50,7 @@ func (r *Registry) observeApp(v View, a *muster.App) *observedApp {
 		o.state.Overdue = counts && l.elapsed(string(a.ID), a.ProgressAt, a.Rollout.Deadline)
 		for s := range v.ReplicasOf(a.ID) {
 			i := v.AnyInstance(s.InstanceID)
-			if i == nil || i.Status == muster.Terminated && i.Lease == 0 {
+			if i == nil || i.Status == model.Terminated && i.Lease == 0 {
 				continue
 			}
 			replica := observeReplica(v, s, i, l)
@@ -69,11 +69,11 @@ func (r *Registry) observeApp(v View, a *muster.App) *observedApp {
 	return o
 }
 
-func observeReplica(v View, s *muster.Service, i *muster.Instance, l *laps) rollout.Replica {
+func observeReplica(v View, s *model.Service, i *model.Instance, l *laps) rollout.Replica {
 	n := v.NodeByUID(i.NodeUID)
 	out := rollout.Replica{
 		ID: string(s.ID), Number: s.Replica.Number, Release: s.Replica.Release, Serving: s.Replica.Serving,
-		Ending: isEnding(s, i), Unreachable: n == nil || n.Status != muster.Healthy,
+		Ending: isEnding(s, i), Unreachable: n == nil || n.Status != model.Healthy,
 	}
 	if out.Ending {
 		release := v.Release(s.Replica.AppID, out.Release)
@@ -81,12 +81,12 @@ func observeReplica(v View, s *muster.Service, i *muster.Instance, l *laps) roll
 		return out
 	}
 	if out.Number == 0 {
-		out.Done, out.Abandoned = succeeded(s), v.Release(s.Replica.AppID, out.Release).Status == muster.ReleaseFailed
+		out.Done, out.Abandoned = succeeded(s), v.Release(s.Replica.AppID, out.Release).Status == model.ReleaseFailed
 	}
 	if since, ended := endOf(s, i); ended {
-		out.Dead = i.StatusReason == muster.LeaseExpired || l.elapsed(string(i.ID), since, restartDelay)
+		out.Dead = i.StatusReason == model.LeaseExpired || l.elapsed(string(i.ID), since, restartDelay)
 	}
-	if out.Number == 0 || unhealthy(v, s) != "" || i.Desired != muster.WantRunning {
+	if out.Number == 0 || unhealthy(v, s) != "" || i.Desired != model.WantRunning {
 		return out
 	}
 	// A node that has not reported to this server yet may know of a crash.
@@ -98,26 +98,26 @@ func observeReplica(v View, s *muster.Service, i *muster.Instance, l *laps) roll
 }
 
 // isEnding reports whether a replica is being removed, or is gone.
-func isEnding(s *muster.Service, i *muster.Instance) bool {
-	return s == nil || i == nil || s.Desired == muster.WantTerminated || s.Gone() ||
-		i.Desired == muster.WantTerminated || i.Status == muster.Terminated
+func isEnding(s *model.Service, i *model.Instance) bool {
+	return s == nil || i == nil || s.Desired == model.WantTerminated || s.Gone() ||
+		i.Desired == model.WantTerminated || i.Status == model.Terminated
 }
 
 // observeNode records what the state of its node means for a replica that is not being removed.
-func (r *Registry) observeNode(v View, o *observedApp, s *muster.Service, out *rollout.Replica, l *laps) {
+func (r *Registry) observeNode(v View, o *observedApp, s *model.Service, out *rollout.Replica, l *laps) {
 	i, release := v.AnyInstance(s.InstanceID), v.Release(s.Replica.AppID, s.Replica.Release)
 	n := v.NodeByUID(i.NodeUID)
 	switch {
-	case n == nil || n.Status == muster.Removed:
+	case n == nil || n.Status == model.Removed:
 		out.Dead = true
 	case out.Number == 0:
-		out.Dead = out.Dead || n.Status == muster.Pruned
+		out.Dead = out.Dead || n.Status == model.Pruned
 	case release.Tied():
-	case n.Status == muster.Healthy:
+	case n.Status == model.Healthy:
 		out.Move = n.Drain != nil
-	case v.Holds(muster.Brake) || v.Holds(muster.ExpiryPostponed): // the time counts again afterwards
+	case v.Holds(model.Brake) || v.Holds(model.ExpiryPostponed): // the time counts again afterwards
 	default:
-		lost := n.Status == muster.Pruned || l.elapsed(string(n.UID), n.StatusSince, r.opts.ReplaceAfter)
+		lost := n.Status == model.Pruned || l.elapsed(string(n.UID), n.StatusSince, r.opts.ReplaceAfter)
 		if o.state.Exclusive {
 			out.Dead = out.Dead || lost && i.Lease > 0 && r.grants.expired(i)
 		} else {
@@ -126,12 +126,12 @@ func (r *Registry) observeNode(v View, o *observedApp, s *muster.Service, out *r
 	}
 }
 
-func succeeded(s *muster.Service) bool {
-	return s.Status == muster.ServiceStopped && s.Desired == muster.WantRunning && s.ExitCode != nil && *s.ExitCode == 0
+func succeeded(s *model.Service) bool {
+	return s.Status == model.ServiceStopped && s.Desired == model.WantRunning && s.ExitCode != nil && *s.ExitCode == 0
 }
 
 // healthySince returns when a healthy service started or the last of its checks became OK. It changes with each flap.
-func healthySince(s *muster.Service) time.Time {
+func healthySince(s *model.Service) time.Time {
 	since := *cmp.Or(s.StartedAt, &s.CreatedAt)
 	for _, c := range s.CheckResults {
 		if c.Since != nil {
@@ -143,26 +143,26 @@ func healthySince(s *muster.Service) time.Time {
 
 // endOf reports whether nothing will start a replica again, and since when. A service that has ended as its restart
 // policy permits stays as it is.
-func endOf(s *muster.Service, i *muster.Instance) (since time.Time, ended bool) {
-	endless := s.Restart.When == muster.RestartAlways && s.Restart.Attempts < 0
+func endOf(s *model.Service, i *model.Instance) (since time.Time, ended bool) {
+	endless := s.Restart.When == model.RestartAlways && s.Restart.Attempts < 0
 	switch {
-	case i.Status == muster.Failed, i.Status == muster.Stopped:
+	case i.Status == model.Failed, i.Status == model.Stopped:
 		return *cmp.Or(i.EndedAt, &s.CreatedAt), true
-	case s.Status == muster.ServiceFailed && endless,
-		s.Status == muster.ServiceStopped && s.Desired == muster.WantStopped:
+	case s.Status == model.ServiceFailed && endless,
+		s.Status == model.ServiceStopped && s.Desired == model.WantStopped:
 		return *cmp.Or(s.EndedAt, &s.CreatedAt), true
 	}
 	return time.Time{}, false
 }
 
 // failure returns what has happened to a replica that speaks against its release, or "".
-func failure(s *muster.Service, i *muster.Instance) string {
-	ended := s.Status == muster.ServiceFailed || s.Status == muster.ServiceStopped ||
-		s.Status == muster.ServiceRestarting
+func failure(s *model.Service, i *model.Instance) string {
+	ended := s.Status == model.ServiceFailed || s.Status == model.ServiceStopped ||
+		s.Status == model.ServiceRestarting
 	switch {
-	case s.Desired != muster.WantRunning || i.Desired != muster.WantRunning || i.StatusReason == muster.LeaseExpired:
+	case s.Desired != model.WantRunning || i.Desired != model.WantRunning || i.StatusReason == model.LeaseExpired:
 		return ""
-	case i.Status == muster.Failed:
+	case i.Status == model.Failed:
 		return "its instance has failed: " + i.StatusReason
 	case s.Replica.Number == 0 && succeeded(s):
 		return ""
@@ -174,20 +174,20 @@ func failure(s *muster.Service, i *muster.Instance) string {
 		return "it ended and was started again"
 	case s.Replica.Flapped != "":
 		return "it did not stay healthy for " + s.StableFor.String() + ": " + s.Replica.Flapped
-	case s.Replica.Serving && s.Status == muster.ServiceRunning && s.Health == muster.HealthBad:
+	case s.Replica.Serving && s.Status == model.ServiceRunning && s.Health == model.HealthBad:
 		return "it turned UNHEALTHY: " + s.HealthReason
 	}
 	return ""
 }
 
 // observedReplica returns the place of a service in its app after a report. next has the report applied.
-func observedReplica(s, next *muster.Service, m *muster.ServiceReportInput) *muster.Replica {
+func observedReplica(s, next *model.Service, m *model.ServiceReportInput) *model.Replica {
 	if s.Replica == nil {
 		return nil
 	}
 	replica := *s.Replica
 	replica.Forwarded = replica.Forwarded || m.Forwarded
-	fell := s.Health == muster.HealthOK && (next.Health == muster.HealthBad || next.Health == muster.HealthWarning)
+	fell := s.Health == model.HealthOK && (next.Health == model.HealthBad || next.Health == model.HealthWarning)
 	if fell && !replica.Serving && replica.Number > 0 && replica.Flapped == "" {
 		replica.Flapped = cmp.Or(next.HealthReason, next.StatusReason, "it was "+string(next.Health))
 	}
@@ -195,7 +195,7 @@ func observedReplica(s, next *muster.Service, m *muster.ServiceReportInput) *mus
 }
 
 // withheld returns why a healthy replica gets no requests yet, or "".
-func withheld(s *muster.Service) string {
+func withheld(s *model.Service) string {
 	switch {
 	case s.Replica == nil:
 		return ""
@@ -208,7 +208,7 @@ func withheld(s *muster.Service) string {
 }
 
 // nodeName returns the name of a service's node.
-func nodeName(v View, s *muster.Service) muster.NodeID {
+func nodeName(v View, s *model.Service) model.NodeID {
 	if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n != nil {
 		return n.ID
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/scheduler"
 )
@@ -22,22 +22,22 @@ const notRoom = "not yet: "
 // and among those to the node of its predecessor.
 type placer struct {
 	r       *Registry
-	app     *muster.App
-	home    map[int]muster.NodeUID   // of the last replica with each number
-	on      map[muster.NodeUID]int   // how many of these homes each node has
-	numbers map[muster.NodeUID][]int // of all replicas on each node, also outgoing ones
+	app     *model.App
+	home    map[int]model.NodeUID   // of the last replica with each number
+	on      map[model.NodeUID]int   // how many of these homes each node has
+	numbers map[model.NodeUID][]int // of all replicas on each node, also outgoing ones
 	// refused has the reasons why replicas did not fit, by the node to which they were bound.
-	refused map[muster.NodeUID]string
+	refused map[model.NodeUID]string
 }
 
-func (r *Registry) newPlacer(v View, a *muster.App) *placer {
+func (r *Registry) newPlacer(v View, a *model.App) *placer {
 	p := &placer{
-		r: r, app: a, home: map[int]muster.NodeUID{}, on: map[muster.NodeUID]int{},
-		numbers: map[muster.NodeUID][]int{}, refused: map[muster.NodeUID]string{},
+		r: r, app: a, home: map[int]model.NodeUID{}, on: map[model.NodeUID]int{},
+		numbers: map[model.NodeUID][]int{}, refused: map[model.NodeUID]string{},
 	}
 	serves := map[int]bool{}
 	for s := range v.ReplicasOf(a.ID) {
-		number, live := s.Replica.Number, s.Desired == muster.WantRunning && !s.Gone()
+		number, live := s.Replica.Number, s.Desired == model.WantRunning && !s.Gone()
 		uid := state.NodeOf(v.AnyInstance(s.InstanceID))
 		if number > 0 && !s.Gone() {
 			p.numbers[uid] = append(p.numbers[uid], number)
@@ -55,7 +55,7 @@ func (r *Registry) newPlacer(v View, a *muster.App) *placer {
 }
 
 // start creates a replica and returns its node. If it does not fit, start writes nothing and returns the reason.
-func (p *placer) start(v View, w *Writes, release *muster.Release, number int) (*muster.Node, string) {
+func (p *placer) start(v View, w *Writes, release *model.Release, number int) (*model.Node, string) {
 	s, i, err := p.r.newReplica(v, release, number)
 	if err != nil {
 		return nil, err.Error()
@@ -93,29 +93,29 @@ func (p *placer) start(v View, w *Writes, release *muster.Release, number int) (
 }
 
 // note records that a replica was placed on a node.
-func (p *placer) note(number int, uid muster.NodeUID) {
+func (p *placer) note(number int, uid model.NodeUID) {
 	p.on[p.home[number]]--
 	p.home[number], p.numbers[uid] = uid, append(p.numbers[uid], number)
 	p.on[uid]++
 }
 
 // need returns what a new replica requires of its node.
-func (p *placer) need(v View, release *muster.Release, s *muster.Service, i *muster.Instance) scheduler.Ask {
+func (p *placer) need(v View, release *model.Release, s *model.Service, i *model.Instance) scheduler.Ask {
 	ask := need(v, i, s)
 	home := v.NodeByUID(p.home[s.Replica.Number])
 	if s.SharedPort() != "" && i.PinnedNode == "" && keepsPort(v, home, i, s) {
 		ask.Pinned = home.UID
 	}
 	if number, refuse := s.Replica.Number, ask.Refuse; number > 0 && release.OnePerNode {
-		other := func(n *muster.Node) int {
+		other := func(n *model.Node) int {
 			return slices.IndexFunc(p.numbers[n.UID], func(k int) bool { return k != number })
 		}
 		if i.PinnedNode == "" && ask.Pinned != "" && other(home) >= 0 {
 			ask.Pinned = ""
 		}
-		ask.Refuse = func(n *muster.Node) string {
+		ask.Refuse = func(n *model.Node) string {
 			if k := other(n); k >= 0 {
-				name := muster.ReplicaName(p.app.Name, p.numbers[n.UID][k])
+				name := model.ReplicaName(p.app.Name, p.numbers[n.UID][k])
 				return "it has " + name + ", and the app allows one per node"
 			}
 			return refuse(n)
@@ -125,7 +125,7 @@ func (p *placer) need(v View, release *muster.Release, s *muster.Service, i *mus
 }
 
 // refuseInstead returns why a replica of a release would not fit after the end of the old one, or "" if it would.
-func (p *placer) refuseInstead(v View, release *muster.Release, old *muster.Service) string {
+func (p *placer) refuseInstead(v View, release *model.Release, old *model.Service) string {
 	s, i, err := p.r.newReplica(v, release, old.Replica.Number)
 	if err != nil {
 		return err.Error()
@@ -150,8 +150,8 @@ func (p *placer) refuseInstead(v View, release *muster.Release, old *muster.Serv
 }
 
 // keepsPort reports whether a replica must stay on a node because clients use the app's fixed port there.
-func keepsPort(v View, home *muster.Node, i *muster.Instance, s *muster.Service) bool {
-	if home == nil || home.Status != muster.Healthy || !home.Schedulable || !home.Labels.Matches(i.NodeSelector) {
+func keepsPort(v View, home *model.Node, i *model.Instance, s *model.Service) bool {
+	if home == nil || home.Status != model.Healthy || !home.Schedulable || !home.Labels.Matches(i.NodeSelector) {
 		return false
 	}
 	if holder := v.PortHolder(home.UID, *s.Publish); holder != nil {
@@ -167,17 +167,17 @@ func keepsPort(v View, home *muster.Node, i *muster.Instance, s *muster.Service)
 }
 
 // choose asks the scheduler for nodes with more and more replicas of the app, each time for the replica's home first.
-func (p *placer) choose(v View, need scheduler.Ask, s *muster.Service) scheduler.Verdict {
+func (p *placer) choose(v View, need scheduler.Ask, s *model.Service) scheduler.Verdict {
 	home, refuse := p.home[s.Replica.Number], need.Refuse
-	others := func(n *muster.Node) int {
+	others := func(n *model.Node) int {
 		if n.UID == home {
 			return p.on[n.UID] - 1
 		}
 		return p.on[n.UID]
 	}
-	need.Refuse = func(n *muster.Node) string {
-		if s.SharedPort() != "" && others(n) >= muster.MaxSharedPort {
-			return fmt.Sprintf("%d replicas share its port %d already", muster.MaxSharedPort, s.Publish.Port)
+	need.Refuse = func(n *model.Node) string {
+		if s.SharedPort() != "" && others(n) >= model.MaxSharedPort {
+			return fmt.Sprintf("%d replicas share its port %d already", model.MaxSharedPort, s.Publish.Port)
 		}
 		return refuse(n)
 	}
@@ -203,13 +203,13 @@ func (p *placer) choose(v View, need scheduler.Ask, s *muster.Service) scheduler
 
 // newReplica returns the service and the instance of a replica, without a node.
 func (r *Registry) newReplica(
-	v View, release *muster.Release, number int,
-) (*muster.Service, *muster.Instance, error) {
+	v View, release *model.Release, number int,
+) (*model.Service, *model.Instance, error) {
 	in := release.Replica(number)
 	launch := in.Launch()
 	s, i := r.deployed(v, &in), r.newInstance(v, &launch)
 	s.OwnsInstance, s.FixedPort = true, s.Publish != nil && s.Publish.Port != 0
-	s.Replica = &muster.Replica{AppID: release.AppID, Release: release.Number, Number: number}
+	s.Replica = &model.Replica{AppID: release.AppID, Release: release.Number, Number: number}
 	if i.ImageDigest = release.ImageDigest; release.Leased() && number > 0 {
 		i.Lease = r.leaseTerm()
 	}
@@ -227,29 +227,29 @@ func (r *Registry) newReplica(
 	if a := v.App(release.AppID); number > 0 || migratesOwnVolumes(a) {
 		i.Volumes = append(i.Volumes, ownVolumes(a, release, max(number, 1))...)
 	}
-	return s, i, muster.CheckVolumeMounts("volumes", i.Volumes)
+	return s, i, model.CheckVolumeMounts("volumes", i.Volumes)
 }
 
 // migratesOwnVolumes reports whether the beforeDeploy of an app mounts the separate volumes of its only replica.
-func migratesOwnVolumes(a *muster.App) bool {
-	return a.DefaultsVersion >= muster.VolumeDefaults && a.Replicas <= 1
+func migratesOwnVolumes(a *model.App) bool {
+	return a.DefaultsVersion >= model.VolumeDefaults && a.Replicas <= 1
 }
 
 // ownVolumes returns the mounts of a replica's separate volumes.
-func ownVolumes(a *muster.App, release *muster.Release, number int) (mounts []muster.VolumeMount) {
+func ownVolumes(a *model.App, release *model.Release, number int) (mounts []model.VolumeMount) {
 	for _, path := range release.OwnVolumes() {
-		mounts = append(mounts, muster.VolumeMount{Name: muster.ImageVolume(volumeOwner(a, number), path), Path: path})
+		mounts = append(mounts, model.VolumeMount{Name: model.ImageVolume(volumeOwner(a, number), path), Path: path})
 	}
 	return mounts
 }
 
 // volumeOwner returns the beginning of the names of a replica's separate volumes.
-func volumeOwner(a *muster.App, number int) string {
-	return strings.ReplaceAll(muster.AppPath(a.Project, muster.ReplicaName(a.Name, number)), "/", ".")
+func volumeOwner(a *model.App, number int) string {
+	return strings.ReplaceAll(model.AppPath(a.Project, model.ReplicaName(a.Name, number)), "/", ".")
 }
 
 // refusalText returns why no node fits. pinned is the only node that may, or nil.
-func refusalText(verdict scheduler.Verdict, pinned *muster.Node) string {
+func refusalText(verdict scheduler.Verdict, pinned *model.Node) string {
 	var texts []string
 	for _, refusal := range verdict.Refusals {
 		if pinned == nil || pinned.ID == refusal.NodeID {
@@ -266,7 +266,7 @@ func refusalText(verdict scheduler.Verdict, pinned *muster.Node) string {
 }
 
 // stopFirstAdvice continues the reason why a replacement has no room beside the old replica.
-func stopFirstAdvice(a *muster.App) string {
+func stopFirstAdvice(a *model.App) string {
 	return fmt.Sprintf(". To stop the old replica first, run muster deploy %s --unavailable 1",
-		muster.AppPath(a.Project, a.Name))
+		model.AppPath(a.Project, a.Name))
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"slices"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // ReportInstances applies the inventory of a node. Impossible parts are counted and ignored; they do not affect the
 // rest. It returns the machines of terminated instances, which the agent must remove.
-func (r *Registry) ReportInstances(ctx context.Context, in muster.ReportInstancesInput) ([]string, int64, error) {
+func (r *Registry) ReportInstances(ctx context.Context, in model.ReportInstancesInput) ([]string, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
@@ -47,7 +47,7 @@ func (r *Registry) ReportInstances(ctx context.Context, in muster.ReportInstance
 }
 
 // reportedNode updates the images, features and volumes of a node from a report and returns the updated node.
-func reportedNode(v View, w *Writes, n *muster.Node, in *muster.ReportInstancesInput) *muster.Node {
+func reportedNode(v View, w *Writes, n *model.Node, in *model.ReportInstancesInput) *model.Node {
 	reason := ""
 	if images := sorted(in.Images); in.Images != nil && !slices.Equal(images, n.Images) {
 		n = n.Clone()
@@ -72,18 +72,18 @@ func reportedNode(v View, w *Writes, n *muster.Node, in *muster.ReportInstancesI
 // instance share, or else by the instance's id. restarted: the agent has just started. If it lacks an instance that
 // ran, its state directory is an older copy, and it must not launch the instance with an empty disk.
 func (r *Registry) applyReport(
-	v View, w *Writes, n *muster.Node, in *muster.ReportInstancesInput, restarted bool,
+	v View, w *Writes, n *model.Node, in *model.ReportInstancesInput, restarted bool,
 ) (remove []string) {
 	remove = []string{}
-	here := map[string]*muster.Instance{}
+	here := map[string]*model.Instance{}
 	for i := range v.InstancesOn(n.UID) {
 		if !writtenOff(i) {
 			here[disk(i.Machine)] = i
 		}
 	}
-	reported := map[muster.InstanceID]bool{}
-	next := v.Meta().Sequences[muster.InstanceSequence]
-	var found []*muster.Instance
+	reported := map[model.InstanceID]bool{}
+	next := v.Meta().Sequences[model.InstanceSequence]
+	var found []*model.Instance
 	services := r.newFinder(v, w, n)
 	for k := range in.Instances {
 		m := &in.Instances[k]
@@ -91,12 +91,12 @@ func (r *Registry) applyReport(
 		switch {
 		case known == isFound:
 			next++
-			found = append(found, r.foundOn(n, m, muster.InstanceIDOf(next)))
+			found = append(found, r.foundOn(n, m, model.InstanceIDOf(next)))
 			w.Instance(found[len(found)-1], "found on a node")
 			services.find(found[len(found)-1], m)
 		case known == isElsewhere:
 			r.ignore(n, m, "it belongs to another node")
-		case i == nil || i.Status == muster.Terminated:
+		case i == nil || i.Status == model.Terminated:
 			remove = append(remove, m.Machine)
 			services.freeIDs(m)
 		default:
@@ -112,8 +112,8 @@ func (r *Registry) applyReport(
 	applied, there := r.applied(v, n, in), servicesIn(in)
 	for i := range v.InstancesOn(n.UID) {
 		ends := r.endServices(v, w, i,
-			func(s *muster.Service) bool { return !there[s.ProcessID()] && applied(s.DesiredRevision) })
-		expected := applied(i.DesiredRevision) || i.Status == muster.Unknown || restarted && ran(i)
+			func(s *model.Service) bool { return !there[s.ProcessID()] && applied(s.DesiredRevision) })
+		expected := applied(i.DesiredRevision) || i.Status == model.Unknown || restarted && ran(i)
 		if !ends && !reported[i.ID] && expected {
 			r.miss(v, w, i)
 		}
@@ -123,11 +123,11 @@ func (r *Registry) applyReport(
 
 // writtenOff reports whether an instance counts as terminated although its termination was not requested: its node was
 // forgotten, or no longer had it. If its machine appears again, it is kept.
-func writtenOff(i *muster.Instance) bool {
-	return i != nil && i.Status == muster.Terminated && i.Desired != muster.WantTerminated
+func writtenOff(i *model.Instance) bool {
+	return i != nil && i.Status == model.Terminated && i.Desired != model.WantTerminated
 }
 
-func (r *Registry) ignore(n *muster.Node, m *muster.InstanceReportInput, why string) {
+func (r *Registry) ignore(n *model.Node, m *model.InstanceReportInput, why string) {
 	r.ignored.Add(1)
 	r.Logger.Warn("part of a report was ignored", "node", n.ID, "instance", m.ID,
 		"generation", m.Generation, "status", m.Status, "reason", why)
@@ -135,26 +135,26 @@ func (r *Registry) ignore(n *muster.Node, m *muster.InstanceReportInput, why str
 
 // foundOn returns an UNKNOWN instance with a new id for a machine that this registry did not launch. It is kept until
 // an operator decides about it.
-func (r *Registry) foundOn(n *muster.Node, m *muster.InstanceReportInput, id muster.InstanceID) *muster.Instance {
-	return &muster.Instance{
+func (r *Registry) foundOn(n *model.Node, m *model.InstanceReportInput, id model.InstanceID) *model.Instance {
+	return &model.Instance{
 		ID: id, Name: reportedName(m), NodeUID: n.UID, Machine: m.Machine,
-		Type: muster.TypeFor(m.CPULimit, m.MemLimitMB), CPULimit: m.CPULimit, MemLimitMB: m.MemLimitMB,
+		Type: model.TypeFor(m.CPULimit, m.MemLimitMB), CPULimit: m.CPULimit, MemLimitMB: m.MemLimitMB,
 		BaseImage: m.BaseImage, ImageDigest: m.ImageDigest,
 		AddedCapabilities: m.AddedCapabilities, CapabilityMask: m.CapabilityMask,
-		Command: []string{}, EnvNames: []string{}, Labels: muster.Map{}, NodeSelector: muster.Map{},
-		Volumes: append([]muster.VolumeMount{}, m.Volumes...), DiskLimitMB: m.DiskLimitMB, Env: muster.Map{},
-		Status:       muster.Unknown,
+		Command: []string{}, EnvNames: []string{}, Labels: model.Map{}, NodeSelector: model.Map{},
+		Volumes: append([]model.VolumeMount{}, m.Volumes...), DiskLimitMB: m.DiskLimitMB, Env: model.Map{},
+		Status:       model.Unknown,
 		StatusReason: "found on node " + string(n.ID) + "; this registry did not launch it: adopt or terminate it",
-		Desired:      muster.WantRunning, Generation: m.Generation, Addr: m.Addr, PID: m.PID,
-		Reserved: m.Status != muster.Stopped && m.Status != muster.Failed, CreatedAt: state.Stamp(r.opts.Now()),
+		Desired:      model.WantRunning, Generation: m.Generation, Addr: m.Addr, PID: m.PID,
+		Reserved: m.Status != model.Stopped && m.Status != model.Failed, CreatedAt: state.Stamp(r.opts.Now()),
 	}
 }
 
 // observe updates an instance from the report about its present generation.
-func (r *Registry) observe(w *Writes, n *muster.Node, i *muster.Instance, m *muster.InstanceReportInput) {
+func (r *Registry) observe(w *Writes, n *model.Node, i *model.Instance, m *model.InstanceReportInput) {
 	s := said(i, m)
 	switch {
-	case m.Generation < i.Generation || i.Status == muster.Terminating || i.Status == muster.Unknown:
+	case m.Generation < i.Generation || i.Status == model.Terminating || i.Status == model.Unknown:
 		return // the agent has not applied the desired state yet, or an operator has yet to decide about the instance
 	case m.Generation > i.Generation:
 		r.ignore(n, m, "its generation is newer than the registry's")
@@ -167,24 +167,24 @@ func (r *Registry) observe(w *Writes, n *muster.Node, i *muster.Instance, m *mus
 	next.Status = s
 	now := state.Stamp(r.opts.Now())
 	switch s {
-	case muster.Running:
+	case model.Running:
 		next.StatusReason, next.PID, next.Reserved, next.DrainUntil = "", m.PID, true, nil
 		next.CapabilityMask = m.CapabilityMask
-		if i.StartedAt == nil || i.Status != muster.Running {
+		if i.StartedAt == nil || i.Status != model.Running {
 			next.StartedAt = &now
 		}
-	case muster.Stopped, muster.Failed:
+	case model.Stopped, model.Failed:
 		next.StatusReason, next.PID, next.Reserved, next.DrainUntil = m.Reason, nil, false, nil
-		if (i.Status == muster.Stopping || i.Status == muster.Stopped) && m.Reason == driverStopped {
+		if (i.Status == model.Stopping || i.Status == model.Stopped) && m.Reason == driverStopped {
 			next.StatusReason = i.StatusReason // who stopped it, and why, is more useful
 		}
 		next.ExitCode, next.Output = m.ExitCode, m.Output
 		if i.Status != s {
 			next.EndedAt = &now
 		}
-	case muster.Provisioning:
+	case model.Provisioning:
 		next.Reserved, next.StatusReason = true, m.Reason
-	case muster.Stopping:
+	case model.Stopping:
 		next.Reserved = true
 	}
 	if !sameInstance(i, next) {
@@ -194,8 +194,8 @@ func (r *Registry) observe(w *Writes, n *muster.Node, i *muster.Instance, m *mus
 
 // said returns the status of an instance according to a report. It returns "" when the report is about another
 // generation, or when the transition is impossible.
-func said(i *muster.Instance, m *muster.InstanceReportInput) muster.InstanceStatus {
-	if m.Generation != i.Generation || i.Status == muster.Terminating || i.Status == muster.Unknown {
+func said(i *model.Instance, m *model.InstanceReportInput) model.InstanceStatus {
+	if m.Generation != i.Generation || i.Status == model.Terminating || i.Status == model.Unknown {
 		return ""
 	}
 	if s := statusOf(i, m.Status); s != "" && i.Status.MayBecome(s) {
@@ -206,21 +206,21 @@ func said(i *muster.Instance, m *muster.InstanceReportInput) muster.InstanceStat
 
 // statusOf returns the status that follows from a reported one, or "" when the report is impossible. An instance that
 // is STOPPING stays so until it has ended, and is then STOPPED, no matter how it ended.
-func statusOf(i *muster.Instance, reported muster.InstanceStatus) muster.InstanceStatus {
-	ended := reported == muster.Stopped || reported == muster.Failed
+func statusOf(i *model.Instance, reported model.InstanceStatus) model.InstanceStatus {
+	ended := reported == model.Stopped || reported == model.Failed
 	switch {
-	case i.Status == muster.Stopping && ended:
-		return muster.Stopped
-	case i.Status == muster.Stopping &&
-		(reported == muster.Running || reported == muster.Provisioning || reported == muster.Stopping):
-		return muster.Stopping
-	case i.Status == muster.Stopped && ended:
-		return muster.Stopped
-	case (i.Status == muster.Stopped || i.Status == muster.Failed) && !ended:
+	case i.Status == model.Stopping && ended:
+		return model.Stopped
+	case i.Status == model.Stopping &&
+		(reported == model.Running || reported == model.Provisioning || reported == model.Stopping):
+		return model.Stopping
+	case i.Status == model.Stopped && ended:
+		return model.Stopped
+	case (i.Status == model.Stopped || i.Status == model.Failed) && !ended:
 		return "" // its capacity was released: only a start brings it back
-	case i.Status == muster.Running && reported == muster.Provisioning:
-		return muster.Running // it starts again after a reboot of the host
-	case ended || reported == muster.Running || reported == muster.Provisioning || reported == muster.Stopping:
+	case i.Status == model.Running && reported == model.Provisioning:
+		return model.Running // it starts again after a reboot of the host
+	case ended || reported == model.Running || reported == model.Provisioning || reported == model.Stopping:
 		return reported
 	}
 	return ""
@@ -229,17 +229,17 @@ func statusOf(i *muster.Instance, reported muster.InstanceStatus) muster.Instanc
 // driverStopped is the reason that drivers report for instances that ended because they were stopped.
 const driverStopped = "stopped"
 
-func changeReason(i *muster.Instance) string {
+func changeReason(i *model.Instance) string {
 	if i.StatusReason != "" {
 		return i.StatusReason
 	}
-	if i.Status == muster.Running {
+	if i.Status == model.Running {
 		return "its process runs"
 	}
 	return "reported by its node"
 }
 
-func sameInstance(a, b *muster.Instance) bool {
+func sameInstance(a, b *model.Instance) bool {
 	return a.Status == b.Status && a.StatusReason == b.StatusReason && a.Reserved == b.Reserved &&
 		a.CapabilityMask == b.CapabilityMask &&
 		equalPointees(a.PID, b.PID) && equalPointees(a.ExitCode, b.ExitCode) && a.Output == b.Output

@@ -3,25 +3,25 @@ package registry_test
 import (
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestReportInstances_PayloadThatEnds(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
-	i := w.launch(t, launch(muster.Nano))
+	i := w.launch(t, launch(model.Nano))
 	seven := 7
-	_, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{
+	_, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{
 		UID: n.UID, Incarnation: 1, Sequence: 1, Epoch: w.ServerInfo().Epoch, AppliedRevision: w.DesiredRevision(n),
-		Instances: []muster.InstanceReportInput{{
-			Machine: i.Machine, Epoch: w.ServerInfo().Epoch, ID: i.ID, Generation: 1, Status: muster.Failed,
+		Instances: []model.InstanceReportInput{{
+			Machine: i.Machine, Epoch: w.ServerInfo().Epoch, ID: i.ID, Generation: 1, Status: model.Failed,
 			Reason: "exited with status 7", ExitCode: &seven, Output: "no such file\n\x00\xff",
 		}},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := wantStatus(t, w, i.ID, muster.Failed)
+	got := wantStatus(t, w, i.ID, model.Failed)
 	if *got.ExitCode != 7 || got.StatusReason != "exited with status 7" || got.Output != "no such file\n\uFFFD\uFFFD" || got.Reserved {
 		t.Errorf("got %+v", got)
 	}
@@ -35,27 +35,27 @@ func TestReportInstances_PayloadThatEnds(t *testing.T) {
 func TestReportInstances_WhatWasAskedForStays(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
-	i := w.launch(t, launch(muster.Nano))
-	report := func(sequence int64, status muster.InstanceStatus, reason string) {
-		_, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{
+	i := w.launch(t, launch(model.Nano))
+	report := func(sequence int64, status model.InstanceStatus, reason string) {
+		_, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{
 			UID: n.UID, Incarnation: 1, Sequence: sequence, Epoch: w.ServerInfo().Epoch, AppliedRevision: w.DesiredRevision(n),
-			Instances: []muster.InstanceReportInput{{Machine: i.Machine, Epoch: w.ServerInfo().Epoch, ID: i.ID, Generation: 1, Status: status, Reason: reason}},
+			Instances: []model.InstanceReportInput{{Machine: i.Machine, Epoch: w.ServerInfo().Epoch, ID: i.ID, Generation: 1, Status: status, Reason: reason}},
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	report(1, muster.Running, "")
+	report(1, model.Running, "")
 	if _, _, err := w.StopInstance(ctx, i.ID); err != nil {
 		t.Fatal(err)
 	}
-	report(2, muster.Stopped, "stopped")
-	first := wantStatus(t, w, i.ID, muster.Stopped)
+	report(2, model.Stopped, "stopped")
+	first := wantStatus(t, w, i.ID, model.Stopped)
 	if first.StatusReason != "a stop was requested" {
 		t.Errorf("it is STOPPED because %q", first.StatusReason)
 	}
-	report(3, muster.Stopped, "stopped")
-	if again := wantStatus(t, w, i.ID, muster.Stopped); again.StatusReason != first.StatusReason || again.Revision != first.Revision {
+	report(3, model.Stopped, "stopped")
+	if again := wantStatus(t, w, i.ID, model.Stopped); again.StatusReason != first.StatusReason || again.Revision != first.Revision {
 		t.Errorf("its node's next report changed it to %+v", again)
 	}
 }
@@ -63,10 +63,10 @@ func TestReportInstances_WhatWasAskedForStays(t *testing.T) {
 func TestReportInstances_AbsenceIsNotEvidence(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
-	i := w.launch(t, launch(muster.Nano))
+	i := w.launch(t, launch(model.Nano))
 	absent := func(sequence, applied int64, epoch string) {
 		t.Helper()
-		if _, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{
+		if _, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{
 			UID: n.UID, Incarnation: 1, Sequence: sequence, Epoch: epoch, AppliedRevision: applied,
 		}); err != nil {
 			t.Fatal(err)
@@ -74,20 +74,20 @@ func TestReportInstances_AbsenceIsNotEvidence(t *testing.T) {
 	}
 	epoch := w.ServerInfo().Epoch
 	absent(1, i.DesiredRevision-1, epoch)
-	wantStatus(t, w, i.ID, muster.Provisioning)
+	wantStatus(t, w, i.ID, model.Provisioning)
 	absent(2, i.DesiredRevision, "another")
-	wantStatus(t, w, i.ID, muster.Provisioning)
+	wantStatus(t, w, i.ID, model.Provisioning)
 	absent(3, i.DesiredRevision, epoch)
-	wantStatus(t, w, i.ID, muster.Failed)
+	wantStatus(t, w, i.ID, model.Failed)
 }
 
 func TestReportInstances_OlderIsIgnored(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
-	i := w.launch(t, launch(muster.Nano))
-	w.report(t, n, 5, map[muster.InstanceID]muster.InstanceStatus{i.ID: muster.Running})
+	i := w.launch(t, launch(model.Nano))
+	w.report(t, n, 5, map[model.InstanceID]model.InstanceStatus{i.ID: model.Running})
 	w.report(t, n, 4, nil)
-	wantStatus(t, w, i.ID, muster.Running)
+	wantStatus(t, w, i.ID, model.Running)
 }
 
 func TestHeartbeat_TellsWhichReportWasApplied(t *testing.T) {
@@ -95,7 +95,7 @@ func TestHeartbeat_TellsWhichReportWasApplied(t *testing.T) {
 	n := w.join(t, "n1", 2, 1024)
 	applied := func() int64 {
 		t.Helper()
-		beat, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: 1})
+		beat, err := w.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -122,11 +122,11 @@ func TestHeartbeat_TellsWhichReportWasApplied(t *testing.T) {
 func TestReportInstances_ImpossibleIsCountedNotRefused(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
-	bad, good := w.launch(t, launch(muster.Nano)), w.launch(t, launch(muster.Nano))
-	w.report(t, n, 1, map[muster.InstanceID]muster.InstanceStatus{bad.ID: muster.Stopped, good.ID: muster.Running})
-	w.report(t, n, 2, map[muster.InstanceID]muster.InstanceStatus{bad.ID: muster.Running, good.ID: muster.Stopped})
-	wantStatus(t, w, bad.ID, muster.Stopped)
-	wantStatus(t, w, good.ID, muster.Stopped)
+	bad, good := w.launch(t, launch(model.Nano)), w.launch(t, launch(model.Nano))
+	w.report(t, n, 1, map[model.InstanceID]model.InstanceStatus{bad.ID: model.Stopped, good.ID: model.Running})
+	w.report(t, n, 2, map[model.InstanceID]model.InstanceStatus{bad.ID: model.Running, good.ID: model.Stopped})
+	wantStatus(t, w, bad.ID, model.Stopped)
+	wantStatus(t, w, good.ID, model.Stopped)
 	if got := w.Stats().Ignored; got != 1 {
 		t.Errorf("%d parts ignored, want 1", got)
 	}
@@ -135,12 +135,12 @@ func TestReportInstances_ImpossibleIsCountedNotRefused(t *testing.T) {
 func TestReportInstances_WhatEndedDoesNotComeBackByItself(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 128)
-	ended := w.launch(t, launch(muster.Nano))
-	w.report(t, n, 1, map[muster.InstanceID]muster.InstanceStatus{ended.ID: muster.Failed})
-	next := w.launch(t, launch(muster.Nano)) // takes what was freed
-	for sequence, status := range []muster.InstanceStatus{muster.Provisioning, muster.Running, muster.Stopping} {
-		w.report(t, n, int64(sequence+2), map[muster.InstanceID]muster.InstanceStatus{ended.ID: status, next.ID: muster.Running})
-		wantStatus(t, w, ended.ID, muster.Failed)
+	ended := w.launch(t, launch(model.Nano))
+	w.report(t, n, 1, map[model.InstanceID]model.InstanceStatus{ended.ID: model.Failed})
+	next := w.launch(t, launch(model.Nano)) // takes what was freed
+	for sequence, status := range []model.InstanceStatus{model.Provisioning, model.Running, model.Stopping} {
+		w.report(t, n, int64(sequence+2), map[model.InstanceID]model.InstanceStatus{ended.ID: status, next.ID: model.Running})
+		wantStatus(t, w, ended.ID, model.Failed)
 	}
 	checkCapacity(t, w)
 }
@@ -148,12 +148,12 @@ func TestReportInstances_WhatEndedDoesNotComeBackByItself(t *testing.T) {
 func TestReportInstances_TerminatedMachinesAreNamed(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
-	i := w.launch(t, launch(muster.Nano))
+	i := w.launch(t, launch(model.Nano))
 	if _, _, err := w.TerminateInstance(ctx, i.ID); err != nil {
 		t.Fatal(err)
 	}
 	w.report(t, n, 1, nil)
-	if remove := w.report(t, n, 2, map[muster.InstanceID]muster.InstanceStatus{i.ID: muster.Running}); len(remove) != 1 || remove[0] != i.Machine {
+	if remove := w.report(t, n, 2, map[model.InstanceID]model.InstanceStatus{i.ID: model.Running}); len(remove) != 1 || remove[0] != i.Machine {
 		t.Errorf("remove %v, want %s", remove, i.Machine)
 	}
 }
@@ -161,13 +161,13 @@ func TestReportInstances_TerminatedMachinesAreNamed(t *testing.T) {
 func TestReportInstances_StrangersAreKept(t *testing.T) {
 	w := open(t, setup{})
 	n := w.join(t, "n1", 2, 1024)
-	known := w.launch(t, launch(muster.Nano))
-	stranger := muster.InstanceReportInput{
-		Machine: "ffffff-i-9-1", Epoch: "0123456789abcdef", ID: "i-9", Generation: 1, Status: muster.Running, CPULimit: 50, MemLimitMB: 256, BaseImage: "minimal",
+	known := w.launch(t, launch(model.Nano))
+	stranger := model.InstanceReportInput{
+		Machine: "ffffff-i-9-1", Epoch: "0123456789abcdef", ID: "i-9", Generation: 1, Status: model.Running, CPULimit: 50, MemLimitMB: 256, BaseImage: "minimal",
 	}
-	report := func(sequence int64, instances ...muster.InstanceReportInput) []string {
+	report := func(sequence int64, instances ...model.InstanceReportInput) []string {
 		t.Helper()
-		remove, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{UID: n.UID, Incarnation: 1, Sequence: sequence, Epoch: w.ServerInfo().Epoch, Instances: instances})
+		remove, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{UID: n.UID, Incarnation: 1, Sequence: sequence, Epoch: w.ServerInfo().Epoch, Instances: instances})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -178,34 +178,34 @@ func TestReportInstances_StrangersAreKept(t *testing.T) {
 			t.Fatalf("a stranger is to be removed: %v", remove)
 		}
 	}
-	got := wantStatus(t, w, "i-2", muster.Unknown)
-	if got.Machine != "ffffff-i-9-1" || got.Type != muster.Micro || !got.Reserved {
+	got := wantStatus(t, w, "i-2", model.Unknown)
+	if got.Machine != "ffffff-i-9-1" || got.Type != model.Micro || !got.Reserved {
 		t.Errorf("stranger %+v", got)
 	}
 	if held := w.Allocated(n); held.MemoryMB != 128+256 || held.Instances != 2 {
 		t.Errorf("allocated %+v: the stranger has to count", held)
 	}
-	wantStatus(t, w, known.ID, muster.Provisioning)
-	if next := w.launch(t, launch(muster.Nano)); next.ID != "i-3" {
+	wantStatus(t, w, known.ID, model.Provisioning)
+	if next := w.launch(t, launch(model.Nano)); next.ID != "i-3" {
 		t.Errorf("next id %s, want i-3", next.ID)
 	}
 	report(4)
-	wantStatus(t, w, "i-2", muster.Terminated)
+	wantStatus(t, w, "i-2", model.Terminated)
 
 	stranger.Machine = "ffffff-i-10-3"
 	stranger.ID, stranger.Generation = "i-10", 3
 	report(5, stranger)
 	adopted, _, err := w.AdoptInstance(ctx, "i-4")
-	if err != nil || adopted.Status != muster.Running || adopted.Machine != "ffffff-i-10-3" {
+	if err != nil || adopted.Status != model.Running || adopted.Machine != "ffffff-i-10-3" {
 		t.Fatalf("adopted %+v, %v", adopted, err)
 	}
 	_, _, err = w.AdoptInstance(ctx, "i-4")
-	wantCode(t, err, muster.Conflict)
+	wantCode(t, err, model.Conflict)
 	seven := 7
 	ended := stranger
-	ended.Status, ended.ExitCode = muster.Failed, &seven
+	ended.Status, ended.ExitCode = model.Failed, &seven
 	report(6, ended)
-	wantStatus(t, w, "i-4", muster.Failed)
+	wantStatus(t, w, "i-4", model.Failed)
 	again, _, err := w.StartInstance(ctx, "i-4")
 	if err != nil || again.Machine != "ffffff-i-10-4" {
 		t.Errorf("started again as %+v, %v; want the machine name to keep the disk's", again, err)
@@ -213,21 +213,21 @@ func TestReportInstances_StrangersAreKept(t *testing.T) {
 	other := stranger
 	other.Machine = "ffffff-i-11-1"
 	report(7, stranger, other)
-	if gone, _, err := w.TerminateInstance(ctx, "i-5"); err != nil || gone.Status != muster.Terminating {
+	if gone, _, err := w.TerminateInstance(ctx, "i-5"); err != nil || gone.Status != model.Terminating {
 		t.Fatalf("terminating a stranger: %+v, %v", gone, err)
 	}
 	report(8, stranger, other)
-	wantStatus(t, w, "i-5", muster.Terminating) // it is there still
+	wantStatus(t, w, "i-5", model.Terminating) // it is there still
 	a, err := w.Assignments(t.Context(), n.UID, 1)
-	if err != nil || a.Instances[len(a.Instances)-1].Machine != other.Machine || a.Instances[len(a.Instances)-1].Desired != muster.WantTerminated {
+	if err != nil || a.Instances[len(a.Instances)-1].Machine != other.Machine || a.Instances[len(a.Instances)-1].Desired != model.WantTerminated {
 		t.Errorf("assignments %+v, %v", a, err)
 	}
-	if _, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{
-		UID: n.UID, Incarnation: 1, Sequence: 9, Epoch: w.ServerInfo().Epoch, AppliedRevision: w.DesiredRevision(n), Instances: []muster.InstanceReportInput{stranger},
+	if _, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{
+		UID: n.UID, Incarnation: 1, Sequence: 9, Epoch: w.ServerInfo().Epoch, AppliedRevision: w.DesiredRevision(n), Instances: []model.InstanceReportInput{stranger},
 	}); err != nil {
 		t.Fatal(err)
 	}
-	wantStatus(t, w, "i-5", muster.Terminated)
+	wantStatus(t, w, "i-5", model.Terminated)
 	if remove := report(10, stranger, other); len(remove) != 1 || remove[0] != other.Machine {
 		t.Errorf("remove %v, want the terminated stranger", remove)
 	}

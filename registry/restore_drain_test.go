@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -13,10 +13,10 @@ func TestRestore_CancelsADrain(t *testing.T) {
 	dir := t.TempDir()
 	w := open(t, setup{dir: dir})
 	a := &agentOf{node: w.join(t, "a", 4, 4096)}
-	w.launch(t, launch(muster.Nano))
+	w.launch(t, launch(model.Nano))
 	a.fetches(t, w)
 	a.reports(t, w)
-	if _, _, err := w.DrainNode(ctx, muster.DrainNodeInput{ID: "a", Deadline: new(time.Hour)}); err != nil {
+	if _, _, err := w.DrainNode(ctx, model.DrainNodeInput{ID: "a", Deadline: new(time.Hour)}); err != nil {
 		t.Fatal(err)
 	}
 	w.stop()

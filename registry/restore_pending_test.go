@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestRestore_OfAnInstanceThatNeverRan restores a copy of the data directory in which an instance waits for its node's
@@ -17,9 +17,9 @@ func TestRestore_OfAnInstanceThatNeverRan(t *testing.T) {
 	w := open(t, setup{dir: dir})
 	a, b := &agentOf{node: w.join(t, "a", 4, 4096)}, &agentOf{node: w.join(t, "b", 4, 4096)}
 	b.fetches(t, w)
-	waiting := map[string]*muster.Instance{}
+	waiting := map[string]*model.Instance{}
 	for _, node := range []string{"a", "b"} {
-		in := launch(muster.Nano)
+		in := launch(model.Nano)
 		in.NodeID = &node
 		waiting[node] = w.launch(t, in)
 	}
@@ -33,7 +33,7 @@ func TestRestore_OfAnInstanceThatNeverRan(t *testing.T) {
 	}
 	putBack()
 	w = open(t, setup{dir: dir})
-	if c := w.View().Condition(muster.Restored); c == nil || c.Status != muster.Holds {
+	if c := w.View().Condition(model.Restored); c == nil || c.Status != model.Holds {
 		t.Fatalf("the condition RESTORED is %+v", c)
 	}
 
@@ -42,17 +42,17 @@ func TestRestore_OfAnInstanceThatNeverRan(t *testing.T) {
 	if _, err := w.RegisterNode(ctx, again); err != nil {
 		t.Fatal(err)
 	}
-	failed := wantStatus(t, w, waiting["a"].ID, muster.Failed)
+	failed := wantStatus(t, w, waiting["a"].ID, model.Failed)
 	if strings.Contains(failed.StatusReason, "no longer") || !strings.Contains(failed.StatusReason, "never launched") {
 		t.Errorf("it failed because %q", failed.StatusReason)
 	}
-	if next, _, err := w.StartInstance(ctx, failed.ID); err != nil || next.Status != muster.Provisioning {
+	if next, _, err := w.StartInstance(ctx, failed.ID); err != nil || next.Status != model.Provisioning {
 		t.Errorf("once started it is %+v, %v", next, err)
 	}
 
 	b.reports(t, w)
-	wantStatus(t, w, waiting["b"].ID, muster.Provisioning)
+	wantStatus(t, w, waiting["b"].ID, model.Provisioning)
 	b.fetches(t, w)
 	b.reports(t, w)
-	wantStatus(t, w, waiting["b"].ID, muster.Running)
+	wantStatus(t, w, waiting["b"].ID, model.Running)
 }

@@ -3,7 +3,7 @@ package registry_test
 import (
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -15,7 +15,7 @@ func TestRestore_OfOneBackupThreeTimesRepeatsNoID(t *testing.T) {
 	w.stop()
 	putBack := snapshot(t, dir)
 
-	for _, want := range []muster.KeyID{"k-10001", "k-20001", "k-30001"} {
+	for _, want := range []model.KeyID{"k-10001", "k-20001", "k-30001"} {
 		putBack()
 		if err := store.BeginEpoch(ctx, dir, "restored"); err != nil {
 			t.Fatal(err)
@@ -23,7 +23,7 @@ func TestRestore_OfOneBackupThreeTimesRepeatsNoID(t *testing.T) {
 		w = open(t, setup{dir: dir})
 		a.reports(t, w)
 		// Nodes never see the ids of keys, so only the count in the label can keep these apart.
-		if k, _ := w.made(t, muster.CreateAccessKeyInput{Name: "ci", Role: muster.Viewer}); k.ID != want {
+		if k, _ := w.made(t, model.CreateAccessKeyInput{Name: "ci", Role: model.Viewer}); k.ID != want {
 			t.Errorf("the key is %s, want %s", k.ID, want)
 		}
 		epoch := w.ServerInfo().Epoch

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -17,12 +17,12 @@ import (
 // kept until somebody decides.
 func TestForget_AMachineThatReturnsKeepsWhatItRuns(t *testing.T) {
 	w := open(t, setup{})
-	_, text := w.token(t, muster.CreateJoinTokenInput{Uses: new(2)})
+	_, text := w.token(t, model.CreateJoinTokenInput{Uses: new(2)})
 	before := w.joined(t, text, newMachine(t), "n1")
 	if _, err := w.registers(t, before, nodeInput("n1", 4, 4096)); err != nil {
 		t.Fatal(err)
 	}
-	kept, ended := w.launch(t, launch(muster.Nano)), w.launch(t, launch(muster.Nano))
+	kept, ended := w.launch(t, launch(model.Nano)), w.launch(t, launch(model.Nano))
 	if _, _, err := w.TerminateInstance(ctx, ended.ID); err != nil {
 		t.Fatal(err)
 	}
@@ -32,13 +32,13 @@ func TestForget_AMachineThatReturnsKeepsWhatItRuns(t *testing.T) {
 	if _, _, err := w.ForgetNode(ctx, "n1"); err != nil {
 		t.Fatal(err)
 	}
-	wantStatus(t, w, kept.ID, muster.Terminated)
+	wantStatus(t, w, kept.ID, model.Terminated)
 
 	after := w.joined(t, text, newMachine(t), "n1")
 	in := nodeInput("n1", 4, 4096)
 	in.Epoch = w.ServerInfo().Epoch
-	for _, i := range []*muster.Instance{kept, ended} {
-		in.Instances = append(in.Instances, muster.InstanceReportInput{Machine: i.Machine, Epoch: in.Epoch, ID: i.ID, Generation: 1, Status: muster.Running, Addr: i.Addr})
+	for _, i := range []*model.Instance{kept, ended} {
+		in.Instances = append(in.Instances, model.InstanceReportInput{Machine: i.Machine, Epoch: in.Epoch, ID: i.ID, Generation: 1, Status: model.Running, Addr: i.Addr})
 	}
 	out, err := w.registers(t, after, in)
 	if err != nil || after.NodeUID == before.NodeUID {
@@ -47,34 +47,34 @@ func TestForget_AMachineThatReturnsKeepsWhatItRuns(t *testing.T) {
 	if len(out.Remove) != 1 || out.Remove[0] != ended.Machine {
 		t.Errorf("it is to remove %v, want only what somebody terminated: %s", out.Remove, ended.Machine)
 	}
-	if found := wantStatus(t, w, "i-3", muster.Unknown); found.Machine != kept.Machine {
+	if found := wantStatus(t, w, "i-3", model.Unknown); found.Machine != kept.Machine {
 		t.Errorf("found %+v", found)
 	}
-	if adopted, _, err := w.AdoptInstance(ctx, "i-3"); err != nil || adopted.Status != muster.Running || adopted.Machine != kept.Machine {
+	if adopted, _, err := w.AdoptInstance(ctx, "i-3"); err != nil || adopted.Status != model.Running || adopted.Machine != kept.Machine {
 		t.Errorf("adopted %+v, %v", adopted, err)
 	}
 	// The node has its network again, so others reach the instance at its address.
 	if subnet := netip.MustParsePrefix(out.Node.Subnet); !subnet.Contains(netip.MustParseAddr(kept.Addr)) {
 		t.Errorf("%s is outside of the network %s", kept.Addr, subnet)
 	}
-	next := w.launch(t, launch(muster.Nano))
+	next := w.launch(t, launch(model.Nano))
 	if next.Addr == kept.Addr || next.Addr == ended.Addr {
 		t.Errorf("a new instance has the address %s, which the node still uses", next.Addr)
 	}
 }
 
 // running returns the registration of a node that runs an instance of a lost server.
-func running(id, addr string) muster.RegisterNodeInput {
+func running(id, addr string) model.RegisterNodeInput {
 	in := nodeInput(id, 4, 4096)
-	in.Instances = []muster.InstanceReportInput{{
-		Machine: "old-" + id, Epoch: "lost", ID: "i-1", Generation: 1, Status: muster.Running, Addr: addr,
+	in.Instances = []model.InstanceReportInput{{
+		Machine: "old-" + id, Epoch: "lost", ID: "i-1", Generation: 1, Status: model.Running, Addr: addr,
 	}}
 	return in
 }
 
 func TestRegisterNode_GetsTheNetworkOfItsInstances(t *testing.T) {
 	w := open(t, setup{})
-	register := func(in muster.RegisterNodeInput, subnet string) *muster.Node {
+	register := func(in model.RegisterNodeInput, subnet string) *model.Node {
 		t.Helper()
 		out, err := w.RegisterNode(ctx, in)
 		if err != nil || out.Node.Subnet != subnet {
@@ -114,12 +114,12 @@ func TestNodeConditions_AnAddressOfAnotherNodesNetwork(t *testing.T) {
 		w.beat(t, out.Node)
 		time.Sleep(2 * time.Second)
 		const fix = "muster instance restart i-1"
-		if c := w.condition(muster.AddressUnreachable); c == nil || c.Node != "a" || !strings.Contains(c.Message, fix) {
+		if c := w.condition(model.AddressUnreachable); c == nil || c.Node != "a" || !strings.Contains(c.Message, fix) {
 			t.Errorf("with an address of b's network: %+v", c)
 		}
-		s, _, err := w.DeployService(ctx, muster.DeployServiceInput{
-			InstanceID: new(muster.InstanceID("i-1")), Name: "x", Command: []string{"x"}, Port: 80,
-			RegisterWhenStable: []muster.RegistrationSpec{{Cluster: "prod", Protocol: "http"}},
+		s, _, err := w.DeployService(ctx, model.DeployServiceInput{
+			InstanceID: new(model.InstanceID("i-1")), Name: "x", Command: []string{"x"}, Port: 80,
+			RegisterWhenStable: []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}},
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -132,7 +132,7 @@ func TestNodeConditions_AnAddressOfAnotherNodesNetwork(t *testing.T) {
 			t.Errorf("restarted as %+v, %v", again, err)
 		}
 		time.Sleep(2 * time.Second)
-		if c := w.condition(muster.AddressUnreachable); c != nil {
+		if c := w.condition(model.AddressUnreachable); c != nil {
 			t.Errorf("after the restart: %+v", c)
 		}
 		if problems := w.EntryProblems(s); len(problems) != 0 {
@@ -144,11 +144,11 @@ func TestNodeConditions_AnAddressOfAnotherNodesNetwork(t *testing.T) {
 // full is a store on a disk that has no room for a while.
 type full struct {
 	registry.Store
-	refused int                          // how often it refuses
-	stored  map[muster.NodeUID]time.Time // what it took last
+	refused int                         // how often it refuses
+	stored  map[model.NodeUID]time.Time // what it took last
 }
 
-func (f *full) SaveLastSeen(ctx context.Context, seen map[muster.NodeUID]time.Time) error {
+func (f *full) SaveLastSeen(ctx context.Context, seen map[model.NodeUID]time.Time) error {
 	if f.refused > 0 {
 		f.refused--
 		return errors.New("no space left on device")
@@ -183,14 +183,14 @@ func TestForget_RightAfterTheAgentStopped(t *testing.T) {
 	n := w.join(t, "n1", 2, 1024)
 	stop := func() {
 		t.Helper()
-		if _, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation, Stopping: true}); err != nil {
+		if _, err := w.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation, Stopping: true}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	stop()
 	w.beat(t, n)
 	_, _, err := w.ForgetNode(ctx, "n1")
-	wantCode(t, err, muster.Conflict)
+	wantCode(t, err, model.Conflict)
 	stop()
 	if gone, _, err := w.ForgetNode(ctx, "n1"); err != nil || !gone.Forgotten {
 		t.Errorf("forgotten as %+v, %v", gone, err)

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
 )
@@ -36,7 +36,7 @@ func rowsRead(t *testing.T, nodes int) map[string]int64 {
 					t.Errorf("after one node joined: %+v, %v", c, err)
 				}
 			},
-			func() { w.launch(t, launch(muster.Nano)) },
+			func() { w.launch(t, launch(model.Nano)) },
 		} {
 			before := rows.Load()
 			do()
@@ -60,9 +60,9 @@ func publishServices(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &muster.Batch{Epoch: s.Epoch, Term: s.Term, From: s.Head.Revision, Tag: "fedcba9876543210"}
-	b.Sequences = map[string]int64{muster.ServiceSequence: int64(len(s.Instances))}
-	change := func(c muster.Change) int64 {
+	b := &model.Batch{Epoch: s.Epoch, Term: s.Term, From: s.Head.Revision, Tag: "fedcba9876543210"}
+	b.Sequences = map[string]int64{model.ServiceSequence: int64(len(s.Instances))}
+	change := func(c model.Change) int64 {
 		c.Revision, c.Epoch, c.Batch, c.At = s.Head.Revision+int64(len(b.Changes))+1, s.Epoch, b.Tag, s.Instances[0].CreatedAt
 		b.Changes = append(b.Changes, &c)
 		return c.Revision
@@ -70,8 +70,8 @@ func publishServices(t *testing.T, dir string) {
 	for k, i := range s.Instances {
 		o, e := publishedService(k, i.ID)
 		e.Origin = s.ClusterUID
-		o.Revision = change(muster.Change{Kind: muster.KindService, ObjectID: string(o.ID), Service: o})
-		e.Revision = change(muster.Change{Kind: muster.KindRegistration, ObjectID: e.ObjectID(), Entry: e})
+		o.Revision = change(model.Change{Kind: model.KindService, ObjectID: string(o.ID), Service: o})
+		e.Revision = change(model.Change{Kind: model.KindRegistration, ObjectID: e.ObjectID(), Entry: e})
 		b.Services, b.Entries = append(b.Services, o), append(b.Entries, e)
 	}
 	b.To = s.Head.Revision + int64(len(b.Changes))
@@ -81,25 +81,25 @@ func publishServices(t *testing.T, dir string) {
 }
 
 // publishedService returns a healthy service and its entry.
-func publishedService(k int, id muster.InstanceID) (*muster.Service, *muster.Entry) {
+func publishedService(k int, id model.InstanceID) (*model.Service, *model.Entry) {
 	port, address := 80, fmt.Sprintf("10.1.%d.%d", k/250, k%250)
-	s := &muster.Service{
-		ID: muster.ServiceIDOf(int64(k + 1)), Name: "web", InstanceID: id, Port: port,
-		Command: []string{}, EnvNames: []string{}, Env: muster.Map{},
-		Checks: []muster.Check{}, CheckResults: []muster.CheckResult{},
-		Status: muster.ServiceRunning, Health: muster.HealthOK, Desired: muster.WantRunning, Generation: 1,
-		RegisterWhenStable: []muster.RegistrationSpec{
-			{Cluster: "prod", Protocol: "http", Priority: new(muster.DefaultPriority), Address: address},
+	s := &model.Service{
+		ID: model.ServiceIDOf(int64(k + 1)), Name: "web", InstanceID: id, Port: port,
+		Command: []string{}, EnvNames: []string{}, Env: model.Map{},
+		Checks: []model.Check{}, CheckResults: []model.CheckResult{},
+		Status: model.ServiceRunning, Health: model.HealthOK, Desired: model.WantRunning, Generation: 1,
+		RegisterWhenStable: []model.RegistrationSpec{
+			{Cluster: "prod", Protocol: "http", Priority: new(model.DefaultPriority), Address: address},
 		},
 	}
-	e := &muster.Entry{
-		Registration: muster.Registration{
-			Cluster: "prod", Protocol: "http", Service: s.Name, Address: address, Port: &port, Priority: muster.DefaultPriority,
-			Annotations: muster.Map{},
+	e := &model.Entry{
+		Registration: model.Registration{
+			Cluster: "prod", Protocol: "http", Service: s.Name, Address: address, Port: &port, Priority: model.DefaultPriority,
+			Annotations: model.Map{},
 		},
-		Own: true, Owners: []string{string(s.ID)}, Status: muster.EntryRegistered,
+		Own: true, Owners: []string{string(s.ID)}, Status: model.EntryRegistered,
 	}
-	e.Key = muster.OwnEntryKey(&e.Registration)
+	e.Key = model.OwnEntryKey(&e.Registration)
 	return s, e
 }
 
@@ -126,16 +126,16 @@ func rowsReadForAService(t *testing.T, services int) map[string]int64 {
 		h.node = w.View().NodeByUID(h.instance.NodeUID)
 		for _, step := range []struct {
 			name   string
-			health muster.ServiceHealth
-		}{{"a service that fails", muster.HealthBad}, {"a service that recovers", muster.HealthOK}} {
+			health model.ServiceHealth
+		}{{"a service that fails", model.HealthBad}, {"a service that recovers", model.HealthOK}} {
 			// Usage is sampled a second after each tenth one, and that visits all nodes.
 			time.Sleep(time.Until(time.Now().Truncate(10 * time.Second).Add(12 * time.Second)))
 			before := rows.Load()
-			h.tell(t, muster.Running, said(h.Service("svc-7"), muster.ServiceRunning, step.health))
+			h.tell(t, model.Running, said(h.Service("svc-7"), model.ServiceRunning, step.health))
 			time.Sleep(5 * time.Second)
 			synctest.Wait()
 			read[step.name] = rows.Load() - before
-			if got := w.View().HasEntries("svc-7"); got != (step.health == muster.HealthOK) {
+			if got := w.View().HasEntries("svc-7"); got != (step.health == model.HealthOK) {
 				t.Errorf("%s is published: %t", step.name, got)
 			}
 		}
@@ -207,7 +207,7 @@ func BenchmarkScale(b *testing.B) {
 		})
 		b.Run(fmt.Sprintf("LaunchInstance/%d", nodes), func(b *testing.B) {
 			for b.Loop() {
-				w.launch(b, launch(muster.Nano))
+				w.launch(b, launch(model.Nano))
 			}
 		})
 	}

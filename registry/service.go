@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // DeployService creates a service in an existing instance, or in a new instance that it launches. It returns after the
 // commit; the node deploys the service afterwards. A repeated requestId returns the service that it created, in its
 // present state.
-func (r *Registry) DeployService(ctx context.Context, in muster.DeployServiceInput) (*muster.Service, int64, error) {
+func (r *Registry) DeployService(ctx context.Context, in model.DeployServiceInput) (*model.Service, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
@@ -21,17 +21,17 @@ func (r *Registry) DeployService(ctx context.Context, in muster.DeployServiceInp
 		return nil, 0, err
 	}
 	if in.Queue && in.NodeID == nil && !state.ScopeOf(ctx).All() {
-		return nil, 0, muster.InvalidField("nodeId",
+		return nil, 0, model.InvalidField("nodeId",
 			"a key that is limited to some nodes cannot queue an instance for any node; specify a node, or omit queue")
 	}
-	earlier, err := r.newOnce(muster.PrincipalOf(ctx), in.RequestID, in).earlier(r.View())
+	earlier, err := r.newOnce(model.PrincipalOf(ctx), in.RequestID, in).earlier(r.View())
 	if earlier == "" && err == nil {
 		if err := r.provideImage(ctx, new(in.Launch())); err != nil {
 			return nil, 0, err
 		}
 	}
 	noUpload := r.retainUpload(in.DeployURL)
-	return r.createService(ctx, in.RequestID, in, func(v View, w *Writes) (*muster.Service, error) {
+	return r.createService(ctx, in.RequestID, in, func(v View, w *Writes) (*model.Service, error) {
 		if noUpload != nil { // only here, because a repeated requestId needs no upload
 			return nil, noUpload
 		}
@@ -48,7 +48,7 @@ func (r *Registry) DeployService(ctx context.Context, in muster.DeployServiceInp
 }
 
 // deployWithInstance creates a service and the instance for it.
-func (r *Registry) deployWithInstance(v View, w *Writes, in *muster.DeployServiceInput) (*muster.Service, error) {
+func (r *Registry) deployWithInstance(v View, w *Writes, in *model.DeployServiceInput) (*model.Service, error) {
 	launch := in.Launch()
 	if err := launch.Validate(); err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (r *Registry) deployWithInstance(v View, w *Writes, in *muster.DeployServic
 	if err != nil {
 		return nil, err
 	}
-	if i.Status == muster.Pending {
+	if i.Status == model.Pending {
 		w.Instance(i, i.StatusReason)
 	} else {
 		w.Assign(i, "launched for the service "+s.Name)
@@ -77,15 +77,15 @@ func (r *Registry) deployWithInstance(v View, w *Writes, in *muster.DeployServic
 
 // RegisterService adds a process that already runs in an instance as a service. It is checked, exposed and published
 // like a deployed service, but never started or stopped.
-func (r *Registry) RegisterService(ctx context.Context, in muster.RegisterServiceInput) (*muster.Service, int64, error) {
+func (r *Registry) RegisterService(ctx context.Context, in model.RegisterServiceInput) (*model.Service, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
 	if err := r.checkTTLs(in.RegisterWhenStable); err != nil {
 		return nil, 0, err
 	}
-	return r.createService(ctx, in.RequestID, in, func(v View, w *Writes) (*muster.Service, error) {
-		s := r.deployed(v, &muster.DeployServiceInput{
+	return r.createService(ctx, in.RequestID, in, func(v View, w *Writes) (*model.Service, error) {
+		s := r.deployed(v, &model.DeployServiceInput{
 			Name: in.Name, Port: in.Port, Publish: in.Publish, Checks: in.Checks,
 			RegisterWhenStable: completed(in.RegisterWhenStable),
 			StableFor:          in.StableFor, RequireReachable: in.RequireReachable,
@@ -100,9 +100,9 @@ func (r *Registry) RegisterService(ctx context.Context, in muster.RegisterServic
 }
 
 // createService creates a service, at most once per requestId.
-func (r *Registry) createService(ctx context.Context, requestID string, input any, create func(View, *Writes) (*muster.Service, error)) (*muster.Service, int64, error) {
-	request := r.newOnce(muster.PrincipalOf(ctx), requestID, input)
-	var out *muster.Service
+func (r *Registry) createService(ctx context.Context, requestID string, input any, create func(View, *Writes) (*model.Service, error)) (*model.Service, int64, error) {
+	request := r.newOnce(model.PrincipalOf(ctx), requestID, input)
+	var out *model.Service
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
 		earlier, err := request.earlier(v)
@@ -110,8 +110,8 @@ func (r *Registry) createService(ctx context.Context, requestID string, input an
 			return err
 		}
 		if earlier != "" {
-			if out = v.Service(muster.ServiceID(earlier)); out == nil {
-				return muster.Errorf(muster.NotFound,
+			if out = v.Service(model.ServiceID(earlier)); out == nil {
+				return model.Errorf(model.NotFound,
 					"the service %s that this requestId created was removed a while ago: use a new requestId", earlier)
 			}
 			return nil
@@ -128,22 +128,22 @@ func (r *Registry) createService(ctx context.Context, requestID string, input an
 	return out, revision, nil
 }
 
-func (r *Registry) deployed(v View, in *muster.DeployServiceInput) *muster.Service {
-	s := &muster.Service{
-		ID: muster.ServiceIDOf(v.Meta().Sequences[muster.ServiceSequence] + 1), Name: in.Name,
+func (r *Registry) deployed(v View, in *model.DeployServiceInput) *model.Service {
+	s := &model.Service{
+		ID: model.ServiceIDOf(v.Meta().Sequences[model.ServiceSequence] + 1), Name: in.Name,
 		DeployURL: in.DeployURL, SHA256: strings.ToLower(in.SHA256), Command: slices.Clone(in.Command),
-		EnvNames: muster.EnvNamesOf(in.Env), Env: orEmpty(in.Env),
+		EnvNames: model.EnvNamesOf(in.Env), Env: orEmpty(in.Env),
 		User: in.User, Dir: in.Dir, Port: in.Port, Publish: in.Publish, StopSignal: in.StopSignal,
 		RegisterWhenStable: completed(in.RegisterWhenStable),
 		StableFor:          in.StableFor, RequireReachable: in.RequireReachable,
-		Restart: muster.RestartPolicy{}.WithDefaults(), Status: muster.ServicePending, Health: muster.HealthUnknown,
-		Desired: muster.WantRunning, Generation: 1, CreatedAt: state.Stamp(r.opts.Now()),
-		Checks: []muster.Check{}, CheckResults: []muster.CheckResult{},
+		Restart: model.RestartPolicy{}.WithDefaults(), Status: model.ServicePending, Health: model.HealthUnknown,
+		Desired: model.WantRunning, Generation: 1, CreatedAt: state.Stamp(r.opts.Now()),
+		Checks: []model.Check{}, CheckResults: []model.CheckResult{},
 	}
 	if in.Restart != nil {
 		s.Restart = in.Restart.WithDefaults()
 	}
-	s.DrainFor = muster.DefaultDrainFor
+	s.DrainFor = model.DefaultDrainFor
 	if in.DrainFor != nil {
 		s.DrainFor = *in.DrainFor
 	}
@@ -157,13 +157,13 @@ func (r *Registry) deployed(v View, in *muster.DeployServiceInput) *muster.Servi
 		s.EnvNames = []string{}
 	}
 	if s.RegisterWhenStable == nil {
-		s.RegisterWhenStable = []muster.RegistrationSpec{}
+		s.RegisterWhenStable = []model.RegistrationSpec{}
 	}
 	return s
 }
 
 // hosting returns the instance for a new service, or the reason why the service cannot be deployed there.
-func hosting(v View, id muster.InstanceID, s *muster.Service) (*muster.Instance, error) {
+func hosting(v View, id model.InstanceID, s *model.Service) (*model.Instance, error) {
 	id, err := instanceID(v, id)
 	if err != nil {
 		return nil, err
@@ -173,15 +173,15 @@ func hosting(v View, id muster.InstanceID, s *muster.Service) (*muster.Instance,
 		return nil, noInstance(id)
 	}
 	switch i.Status {
-	case muster.Running, muster.Provisioning, muster.Pending:
-	case muster.Stopped, muster.Failed, muster.Stopping:
-		return nil, muster.Errorf(muster.Conflict,
+	case model.Running, model.Provisioning, model.Pending:
+	case model.Stopped, model.Failed, model.Stopping:
+		return nil, model.Errorf(model.Conflict,
 			"instance %s is %s: start it first, with muster instance start %s", i.ID, i.Status, i.ID)
 	default:
-		return nil, muster.Errorf(muster.Conflict, "instance %s is %s: deploy into another instance", i.ID, i.Status)
+		return nil, model.Errorf(model.Conflict, "instance %s is %s: deploy into another instance", i.ID, i.Status)
 	}
-	if n := v.NodeByUID(i.NodeUID); n != nil && n.Status != muster.Healthy {
-		return nil, muster.Errorf(muster.Conflict,
+	if n := v.NodeByUID(i.NodeUID); n != nil && n.Status != model.Healthy {
+		return nil, model.Errorf(model.Conflict,
 			"node %s of instance %s is %s: deploy into an instance of another node, or wait until it is back",
 			n.ID, i.ID, n.Status)
 	}
@@ -195,24 +195,24 @@ func hosting(v View, id muster.InstanceID, s *muster.Service) (*muster.Instance,
 			continue
 		}
 		live++
-		if other.Name == s.Name && other.Status != muster.ServiceRemoving {
-			return nil, muster.Errorf(muster.AlreadyExists,
+		if other.Name == s.Name && other.Status != model.ServiceRemoving {
+			return nil, model.Errorf(model.AlreadyExists,
 				"instance %s already has a service named %s, %s: choose another name, or remove that service",
 				id, s.Name, other.ID)
 		}
 		if s.Port != 0 && other.Port == s.Port {
-			return nil, &muster.Error{Code: muster.Conflict, Field: "port", Message: "the service " +
+			return nil, &model.Error{Code: model.Conflict, Field: "port", Message: "the service " +
 				string(other.ID) + " already uses this port in the instance: choose another port"}
 		}
 	}
-	if live >= muster.MaxServices {
-		return nil, &muster.Error{Code: muster.Limit, Message: "the instance " + string(id) + " has the maximum number of services: remove some, or deploy into another instance", Details: map[string]any{"limit": "services"}}
+	if live >= model.MaxServices {
+		return nil, &model.Error{Code: model.Limit, Message: "the instance " + string(id) + " has the maximum number of services: remove some, or deploy into another instance", Details: map[string]any{"limit": "services"}}
 	}
 	return i, nil
 }
 
 // put stores a new service of an instance, with its node port.
-func (r *Registry) put(v View, w *Writes, s *muster.Service, i *muster.Instance) error {
+func (r *Registry) put(v View, w *Writes, s *model.Service, i *model.Instance) error {
 	if err := r.attach(v, s, i); err != nil {
 		return err
 	}
@@ -221,10 +221,10 @@ func (r *Registry) put(v View, w *Writes, s *muster.Service, i *muster.Instance)
 }
 
 // attach gives a new service its instance and its node port.
-func (r *Registry) attach(v View, s *muster.Service, i *muster.Instance) error {
+func (r *Registry) attach(v View, s *model.Service, i *model.Instance) error {
 	s.InstanceID = i.ID
-	if i.Status == muster.Running {
-		s.Status = muster.ServiceDeploying
+	if i.Status == model.Running {
+		s.Status = model.ServiceDeploying
 	} else {
 		s.StatusReason = "its instance is " + string(i.Status)
 	}
@@ -233,30 +233,30 @@ func (r *Registry) attach(v View, s *muster.Service, i *muster.Instance) error {
 }
 
 // StartService starts a service that has ended or was stopped. It changes nothing if the service runs.
-func (r *Registry) StartService(ctx context.Context, id muster.ServiceID) (*muster.Service, int64, error) {
-	return r.changeService(ctx, id, func(v View, w *Writes, s *muster.Service) (*muster.Service, error) {
-		if s.Status == muster.ServiceUnknown {
+func (r *Registry) StartService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
+	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
+		if s.Status == model.ServiceUnknown {
 			return nil, unadopted(s)
 		}
 		switch s.Status {
-		case muster.ServiceStopped, muster.ServiceFailed, muster.ServiceStopping, muster.ServiceLost:
+		case model.ServiceStopped, model.ServiceFailed, model.ServiceStopping, model.ServiceLost:
 			return r.beginService(v, w, s, "a start was requested")
-		case muster.ServiceRemoving:
-			return nil, muster.Errorf(muster.Conflict, "service %s is being removed: deploy another one", s.ID)
+		case model.ServiceRemoving:
+			return nil, model.Errorf(model.Conflict, "service %s is being removed: deploy another one", s.ID)
 		}
 		return s, nil
 	})
 }
 
 // RestartService stops a service and starts it again.
-func (r *Registry) RestartService(ctx context.Context, id muster.ServiceID) (*muster.Service, int64, error) {
-	return r.changeService(ctx, id, func(v View, w *Writes, s *muster.Service) (*muster.Service, error) {
-		if s.Status == muster.ServiceUnknown {
+func (r *Registry) RestartService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
+	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
+		if s.Status == model.ServiceUnknown {
 			return nil, unadopted(s)
 		}
 		switch {
-		case s.Status == muster.ServiceRemoving:
-			return nil, muster.Errorf(muster.Conflict, "service %s is being removed: deploy another one", s.ID)
+		case s.Status == model.ServiceRemoving:
+			return nil, model.Errorf(model.Conflict, "service %s is being removed: deploy another one", s.ID)
 		case s.Announced:
 			return nil, announced(s)
 		}
@@ -264,15 +264,15 @@ func (r *Registry) RestartService(ctx context.Context, id muster.ServiceID) (*mu
 	})
 }
 
-func announced(s *muster.Service) error {
-	return muster.Errorf(muster.Conflict, "service %s was announced, so muster does not start or stop its process; remove the service to end its checks and entries", s.ID)
+func announced(s *model.Service) error {
+	return model.Errorf(model.Conflict, "service %s was announced, so muster does not start or stop its process; remove the service to end its checks and entries", s.ID)
 }
 
 // beginService starts a new generation of a service. It also assigns a node port if none was free before.
-func (r *Registry) beginService(v View, w *Writes, s *muster.Service, reason string) (*muster.Service, error) {
+func (r *Registry) beginService(v View, w *Writes, s *model.Service, reason string) (*model.Service, error) {
 	i := v.Instance(s.InstanceID)
-	if i == nil || i.Status != muster.Running && i.Status != muster.Provisioning && i.Status != muster.Pending {
-		return nil, muster.Errorf(muster.Conflict,
+	if i == nil || i.Status != model.Running && i.Status != model.Provisioning && i.Status != model.Pending {
+		return nil, model.Errorf(model.Conflict,
 			"instance %s of service %s does not run: start it first, with muster instance start %s",
 			s.InstanceID, s.ID, s.InstanceID)
 	}
@@ -282,26 +282,26 @@ func (r *Registry) beginService(v View, w *Writes, s *muster.Service, reason str
 	}
 	next.DrainUntil = drainService(s, i, state.Stamp(r.opts.Now()))
 	next.Generation++
-	next.Desired, next.Restarts, next.PID, next.ExitCode, next.EndedAt = muster.WantRunning, 0, nil, nil, nil
-	next.Status, next.StatusReason = muster.ServiceDeploying, ""
-	if i.Status != muster.Running {
-		next.Status, next.StatusReason = muster.ServicePending, "its instance is "+string(i.Status)
+	next.Desired, next.Restarts, next.PID, next.ExitCode, next.EndedAt = model.WantRunning, 0, nil, nil, nil
+	next.Status, next.StatusReason = model.ServiceDeploying, ""
+	if i.Status != model.Running {
+		next.Status, next.StatusReason = model.ServicePending, "its instance is "+string(i.Status)
 	}
-	next.Health, next.HealthReason, next.CheckResults = muster.HealthUnknown, "", []muster.CheckResult{}
+	next.Health, next.HealthReason, next.CheckResults = model.HealthUnknown, "", []model.CheckResult{}
 	w.AssignService(next, r.draining(reason, next.DrainUntil))
 	return next, nil
 }
 
 // StopService stops a service, which keeps its id, its files and its log.
-func (r *Registry) StopService(ctx context.Context, id muster.ServiceID) (*muster.Service, int64, error) {
-	return r.changeService(ctx, id, func(v View, w *Writes, s *muster.Service) (*muster.Service, error) {
-		if s.Status == muster.ServiceUnknown {
+func (r *Registry) StopService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
+	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
+		if s.Status == model.ServiceUnknown {
 			return nil, unadopted(s)
 		}
 		if s.Announced {
 			return nil, announced(s)
 		}
-		if s.Desired == muster.WantStopped || s.Status == muster.ServiceRemoving {
+		if s.Desired == model.WantStopped || s.Status == model.ServiceRemoving {
 			return s, nil
 		}
 		next := s.Clone()
@@ -314,13 +314,13 @@ func (r *Registry) StopService(ctx context.Context, id muster.ServiceID) (*muste
 }
 
 // stopService changes the copy of a service so that its agent stops it.
-func stopService(s *muster.Service, reason string) {
-	s.Desired = muster.WantStopped
+func stopService(s *model.Service, reason string) {
+	s.Desired = model.WantStopped
 	switch s.Status {
-	case muster.ServiceDeploying, muster.ServiceRunning, muster.ServiceRestarting:
-		s.Status, s.StatusReason = muster.ServiceStopping, reason
-	case muster.ServicePending:
-		s.Status, s.StatusReason = muster.ServiceStopped, reason
+	case model.ServiceDeploying, model.ServiceRunning, model.ServiceRestarting:
+		s.Status, s.StatusReason = model.ServiceStopping, reason
+	case model.ServicePending:
+		s.Status, s.StatusReason = model.ServiceStopped, reason
 	}
 	s.Health, s.HealthReason = state.HealthOf(s), ""
 }
@@ -328,30 +328,30 @@ func stopService(s *muster.Service, reason string) {
 // RemoveService deletes a service, and the instance that was launched for it. The service is REMOVING until its node
 // confirms that nothing of it is left. If clients may have looked it up, its instance is terminated only after the
 // drain.
-func (r *Registry) RemoveService(ctx context.Context, id muster.ServiceID) (*muster.Service, int64, error) {
-	return r.changeService(ctx, id, func(v View, w *Writes, s *muster.Service) (*muster.Service, error) {
+func (r *Registry) RemoveService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
+	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
 		return r.removeService(v, w, s, "removal was requested"), nil
 	})
 }
 
 // removeService begins the removal of a service, unless it has begun.
-func (r *Registry) removeService(v View, w *Writes, s *muster.Service, cause string) *muster.Service {
-	if s.Status == muster.ServiceRemoving || s.Gone() {
+func (r *Registry) removeService(v View, w *Writes, s *model.Service, cause string) *model.Service {
+	if s.Status == model.ServiceRemoving || s.Gone() {
 		return s
 	}
 	next := s.Clone()
-	next.Desired, next.Health, next.HealthReason = muster.WantTerminated, muster.HealthUnknown, ""
+	next.Desired, next.Health, next.HealthReason = model.WantTerminated, model.HealthUnknown, ""
 	i := v.Instance(s.InstanceID)
 	if reason := comesBack(v, s, i, cause); reason == "" {
 		r.removed(next, cause)
 		w.Service(next, next.StatusReason)
 	} else {
 		next.DrainUntil = drainService(s, i, state.Stamp(r.opts.Now()))
-		next.Status, next.StatusReason = muster.ServiceRemoving, r.draining(reason, next.DrainUntil)
+		next.Status, next.StatusReason = model.ServiceRemoving, r.draining(reason, next.DrainUntil)
 		w.AssignService(next, r.draining(cause, next.DrainUntil))
 	}
 	// A stop signal is sent first, and the instance follows when the process has ended.
-	signalled := s.StopSignal != "" && s.Status == muster.ServiceRunning && i != nil && i.Status == muster.Running
+	signalled := s.StopSignal != "" && s.Status == model.ServiceRunning && i != nil && i.Status == model.Running
 	if s.OwnsInstance && i != nil && (next.Gone() || !drains(s, i) && !signalled) {
 		r.terminate(v, w, i, "its service "+string(s.ID)+" was removed")
 	}
@@ -361,10 +361,10 @@ func (r *Registry) removeService(v View, w *Writes, s *muster.Service, cause str
 // comesBack returns why the removal of a service must wait: its node has to end the process. It returns "" when there
 // is nothing to wait for, because the instance never had a node, its node will not return, or the instance is
 // terminated, too.
-func comesBack(v View, s *muster.Service, i *muster.Instance, cause string) string {
+func comesBack(v View, s *model.Service, i *model.Instance, cause string) string {
 	n := v.NodeByUID(state.NodeOf(i))
 	switch {
-	case n == nil || n.Status == muster.Removed || n.Forgotten || !n.Live() && s.OwnsInstance:
+	case n == nil || n.Status == model.Removed || n.Forgotten || !n.Live() && s.OwnsInstance:
 		return ""
 	case !n.Live():
 		return cause + ", and its node " + string(n.ID) +
@@ -374,22 +374,22 @@ func comesBack(v View, s *muster.Service, i *muster.Instance, cause string) stri
 }
 
 // endsWith reports whether an instance will be terminated with a service that is being removed.
-func endsWith(v View, id muster.InstanceID) bool {
+func endsWith(v View, id model.InstanceID) bool {
 	return slices.ContainsFunc(v.ServicesOf(id),
-		func(s *muster.Service) bool { return s.OwnsInstance && s.Status == muster.ServiceRemoving })
+		func(s *model.Service) bool { return s.OwnsInstance && s.Status == model.ServiceRemoving })
 }
 
 // removed sets s to REMOVED.
-func (r *Registry) removed(s *muster.Service, reason string) {
-	s.Status, s.StatusReason, s.RemovedAt, s.DrainUntil = muster.ServiceRemoved, reason, new(state.Stamp(r.opts.Now())), nil
-	s.PID, s.Health, s.HealthReason, s.CheckResults = nil, muster.HealthUnknown, "", []muster.CheckResult{}
+func (r *Registry) removed(s *model.Service, reason string) {
+	s.Status, s.StatusReason, s.RemovedAt, s.DrainUntil = model.ServiceRemoved, reason, new(state.Stamp(r.opts.Now())), nil
+	s.PID, s.Health, s.HealthReason, s.CheckResults = nil, model.HealthUnknown, "", []model.CheckResult{}
 }
 
-func (r *Registry) changeService(ctx context.Context, id muster.ServiceID, change func(View, *Writes, *muster.Service) (*muster.Service, error)) (*muster.Service, int64, error) {
-	if err := muster.CheckID("id", string(id)); err != nil {
+func (r *Registry) changeService(ctx context.Context, id model.ServiceID, change func(View, *Writes, *model.Service) (*model.Service, error)) (*model.Service, int64, error) {
+	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	var out *muster.Service
+	var out *model.Service
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
 		id, err := serviceID(v, id)
@@ -409,6 +409,6 @@ func (r *Registry) changeService(ctx context.Context, id muster.ServiceID, chang
 	return out, revision, nil
 }
 
-func noService(id muster.ServiceID) *muster.Error {
-	return muster.Errorf(muster.NotFound, "there is no service %q: see the list of services", id)
+func noService(id model.ServiceID) *model.Error {
+	return model.Errorf(model.NotFound, "there is no service %q: see the list of services", id)
 }

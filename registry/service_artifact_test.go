@@ -4,22 +4,22 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestService_IsMadeOfWhatCameFirst has its node tell what it fetched, which is wanted of it from then on.
 func TestService_IsMadeOfWhatCameFirst(t *testing.T) {
 	h := newHost(t, setup{})
 	first, later := strings.Repeat("a", 64), strings.Repeat("b", 64)
-	open := h.deploy(t, func(in *muster.DeployServiceInput) { in.DeployURL = "http://h/app" })
-	given := h.deploy(t, func(in *muster.DeployServiceInput) {
+	open := h.deploy(t, func(in *model.DeployServiceInput) { in.DeployURL = "http://h/app" })
+	given := h.deploy(t, func(in *model.DeployServiceInput) {
 		in.Name, in.Port, in.DeployURL, in.SHA256 = "given", 81, "http://h/app", strings.ToUpper(first)
 	})
 	report := func(checksum string) {
 		t.Helper()
-		one, other := said(h.Service(open.ID), muster.ServiceRunning, muster.HealthOK), said(h.Service(given.ID), muster.ServiceRunning, muster.HealthOK)
+		one, other := said(h.Service(open.ID), model.ServiceRunning, model.HealthOK), said(h.Service(given.ID), model.ServiceRunning, model.HealthOK)
 		one.SHA256, other.SHA256 = checksum, checksum
-		h.tell(t, muster.Running, one, other)
+		h.tell(t, model.Running, one, other)
 	}
 	report("")
 	if got := h.Service(open.ID).SHA256; got != "" {
@@ -27,7 +27,7 @@ func TestService_IsMadeOfWhatCameFirst(t *testing.T) {
 	}
 	for _, checksum := range []string{first, later, ""} {
 		report(checksum)
-		for _, id := range []muster.ServiceID{open.ID, given.ID} {
+		for _, id := range []model.ServiceID{open.ID, given.ID} {
 			if got := h.Service(id).SHA256; got != first {
 				t.Errorf("after a report of %.2q, %s is made of %q, want %q", checksum, id, got, first)
 			}
@@ -42,14 +42,14 @@ func TestService_IsMadeOfWhatCameFirst(t *testing.T) {
 	if after := h.ServerInfo().Revision; after != before {
 		t.Errorf("the same report made %d changes", after-before)
 	}
-	bad := said(h.Service(open.ID), muster.ServiceRunning, muster.HealthOK)
+	bad := said(h.Service(open.ID), model.ServiceRunning, model.HealthOK)
 	bad.SHA256 = "x"
 	i := h.Instance(h.instance.ID)
-	_, _, err = h.ReportInstances(ctx, muster.ReportInstancesInput{
+	_, _, err = h.ReportInstances(ctx, model.ReportInstancesInput{
 		UID: h.node.UID, Incarnation: h.node.Incarnation, Sequence: h.sequence + 1, Epoch: h.ServerInfo().Epoch,
-		Instances: []muster.InstanceReportInput{{Machine: i.Machine, ID: i.ID, Generation: i.Generation, Status: muster.Running, Services: []muster.ServiceReportInput{bad}}},
+		Instances: []model.InstanceReportInput{{Machine: i.Machine, ID: i.ID, Generation: i.Generation, Status: model.Running, Services: []model.ServiceReportInput{bad}}},
 	})
-	if muster.CodeOf(err) != muster.Invalid || !strings.Contains(err.Error(), "no SHA-256 checksum") {
+	if model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), "no SHA-256 checksum") {
 		t.Errorf("a report of no checksum: %v", err)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -13,14 +13,14 @@ type finder struct {
 	r    *Registry
 	v    View
 	w    *Writes
-	node *muster.Node
+	node *model.Node
 	last int64 // newest id of a service
 	// present maps the ids that the node uses for its services to the services.
-	present map[muster.ServiceID]*muster.Service
+	present map[model.ServiceID]*model.Service
 }
 
-func (r *Registry) newFinder(v View, w *Writes, n *muster.Node) *finder {
-	f := &finder{r: r, v: v, w: w, node: n, last: v.Meta().Sequences[muster.ServiceSequence], present: map[muster.ServiceID]*muster.Service{}}
+func (r *Registry) newFinder(v View, w *Writes, n *model.Node) *finder {
+	f := &finder{r: r, v: v, w: w, node: n, last: v.Meta().Sequences[model.ServiceSequence], present: map[model.ServiceID]*model.Service{}}
 	for i := range v.InstancesOn(n.UID) {
 		for _, s := range v.ServicesOf(i.ID) {
 			if !s.Gone() {
@@ -32,15 +32,15 @@ func (r *Registry) newFinder(v View, w *Writes, n *muster.Node) *finder {
 }
 
 // find stores the unknown services of a reported machine, which belongs to the instance i.
-func (f *finder) find(i *muster.Instance, m *muster.InstanceReportInput) {
-	if i.Status == muster.Terminating {
+func (f *finder) find(i *model.Instance, m *model.InstanceReportInput) {
+	if i.Status == model.Terminating {
 		f.freeIDs(m)
 		return
 	}
 	for k := range m.Services {
 		reported := &m.Services[k]
 		record := f.r.parseRecord(reported.Record, i.ID)
-		if reported.Status == muster.ServiceRemoving || !f.isUnknown(i, m, reported, record) {
+		if reported.Status == model.ServiceRemoving || !f.isUnknown(i, m, reported, record) {
 			continue
 		}
 		if s := f.present[reported.ID]; s != nil && !f.rename(s) {
@@ -49,7 +49,7 @@ func (f *finder) find(i *muster.Instance, m *muster.InstanceReportInput) {
 		}
 		f.last++
 		s := f.r.foundService(f.v, i, reported, record)
-		s.ID, s.InstanceID, s.Process = muster.ServiceIDOf(f.last), i.ID, reported.ID
+		s.ID, s.InstanceID, s.Process = model.ServiceIDOf(f.last), i.ID, reported.ID
 		f.fit(i, s)
 		f.present[reported.ID] = s
 		f.w.AssignService(s, "found on a node")
@@ -58,7 +58,7 @@ func (f *finder) find(i *muster.Instance, m *muster.InstanceReportInput) {
 
 // freeIDs gives services of other instances another id on the node if a machine that will be removed still has services
 // with their ids. Those are of a lost history.
-func (f *finder) freeIDs(m *muster.InstanceReportInput) {
+func (f *finder) freeIDs(m *model.InstanceReportInput) {
 	for k := range m.Services {
 		id := m.Services[k].ID
 		s := f.present[id]
@@ -73,20 +73,20 @@ func (f *finder) freeIDs(m *muster.InstanceReportInput) {
 }
 
 // isUnknown reports whether a reported service was not deployed by the present history.
-func (f *finder) isUnknown(i *muster.Instance, m *muster.InstanceReportInput, s *muster.ServiceReportInput, record *serviceRecord) bool {
+func (f *finder) isUnknown(i *model.Instance, m *model.InstanceReportInput, s *model.ServiceReportInput, record *serviceRecord) bool {
 	fork := f.fork(m, record)
-	younger := state.SequenceNumber(string(s.ID)) > f.r.issued(f.v, f.node, fork, muster.ServiceSequence)
+	younger := state.SequenceNumber(string(s.ID)) > f.r.issued(f.v, f.node, fork, model.ServiceSequence)
 	if known := f.present[s.ID]; known != nil && known.InstanceID == i.ID {
 		return known.Process == "" && younger
 	}
 	// An earlier restore may have started a service again that this backup has as removed.
 	revived := record != nil && hasRecord(record) && !f.v.Meta().Lineage.HasEpoch(state.ParseLabel(record.Epoch))
-	return younger || revived || i.Status == muster.Unknown || fork != nil && fork.Sequences == nil
+	return younger || revived || i.Status == model.Unknown || fork != nil && fork.Sequences == nil
 }
 
 // fork returns the server start at which the history that assigned a service departed from the present one, or nil when
 // it is the present one.
-func (f *finder) fork(m *muster.InstanceReportInput, record *serviceRecord) *muster.ServerStart {
+func (f *finder) fork(m *model.InstanceReportInput, record *serviceRecord) *model.ServerStart {
 	label := m.Epoch
 	if record != nil {
 		label = record.Epoch
@@ -96,9 +96,9 @@ func (f *finder) fork(m *muster.InstanceReportInput, record *serviceRecord) *mus
 
 // rename gives a service another id on its node, because the node has another service with that id. It reports whether
 // the new id is free.
-func (f *finder) rename(s *muster.Service) bool {
+func (f *finder) rename(s *model.Service) bool {
 	next := s.Clone()
-	next.Process = muster.ServiceID(fmt.Sprintf("%s-%.4s", s.ID, f.v.Meta().Epoch))
+	next.Process = model.ServiceID(fmt.Sprintf("%s-%.4s", s.ID, f.v.Meta().Epoch))
 	if f.present[next.Process] != nil {
 		return false
 	}
@@ -109,11 +109,11 @@ func (f *finder) rename(s *muster.Service) bool {
 
 // caughtUp updates a service that the lost history stopped or started after the backup, so that its process stays as it
 // is. An agent that has just started reports only PENDING, so the record tells what was wanted.
-func (f *finder) caughtUp(s *muster.Service, m *muster.InstanceReportInput, reported *muster.ServiceReportInput) *muster.Service {
+func (f *finder) caughtUp(s *model.Service, m *model.InstanceReportInput, reported *model.ServiceReportInput) *model.Service {
 	if reported.Generation < s.Generation {
 		return s
 	}
-	pending := reported.Status == muster.ServicePending
+	pending := reported.Status == model.ServicePending
 	if reported.Generation == s.Generation && !pending {
 		return s
 	}
@@ -122,13 +122,13 @@ func (f *finder) caughtUp(s *muster.Service, m *muster.InstanceReportInput, repo
 	if fork == nil {
 		return s
 	}
-	var wanted muster.DesiredStatus
+	var wanted model.DesiredStatus
 	if pending && record != nil && s.DesiredRevision <= fork.Revision {
 		wanted = record.Desired
 	}
 	next := s.Clone()
 	next.Generation = reported.Generation
-	if wanted == muster.WantStopped && s.Desired == muster.WantRunning && s.Replica == nil {
+	if wanted == model.WantStopped && s.Desired == model.WantRunning && s.Replica == nil {
 		const reason = "it was stopped after the restored backup was created"
 		stopService(next, reason)
 		f.w.AssignService(next, reason)
@@ -137,11 +137,11 @@ func (f *finder) caughtUp(s *muster.Service, m *muster.InstanceReportInput, repo
 	if reported.Generation == s.Generation {
 		return s
 	}
-	runs := reported.Status == muster.ServiceDeploying || reported.Status == muster.ServiceRunning ||
-		reported.Status == muster.ServiceRestarting || wanted == muster.WantRunning
-	ended := s.Desired == muster.WantStopped || s.Status == muster.ServiceStopped || s.Status == muster.ServiceFailed
+	runs := reported.Status == model.ServiceDeploying || reported.Status == model.ServiceRunning ||
+		reported.Status == model.ServiceRestarting || wanted == model.WantRunning
+	ended := s.Desired == model.WantStopped || s.Status == model.ServiceStopped || s.Status == model.ServiceFailed
 	if runs && ended && s.Replica == nil {
-		next.Status, next.StatusReason, next.Desired = muster.ServiceDeploying, "", muster.WantRunning
+		next.Status, next.StatusReason, next.Desired = model.ServiceDeploying, "", model.WantRunning
 		next.ExitCode, next.EndedAt, next.DrainUntil = nil, nil, nil
 	}
 	f.w.AssignService(next, "its node has restarted it since the backup")
@@ -150,35 +150,35 @@ func (f *finder) caughtUp(s *muster.Service, m *muster.InstanceReportInput, repo
 
 // missRemoved fails the services of a running instance that the lost history removed after the backup, so that they are
 // not started again. That shows only in a report whose agent still has the assignments of the lost history.
-func (f *finder) missRemoved(i *muster.Instance, m *muster.InstanceReportInput, in *muster.ReportInstancesInput) {
+func (f *finder) missRemoved(i *model.Instance, m *model.InstanceReportInput, in *model.ReportInstancesInput) {
 	fork := f.v.Meta().Lineage.Fork(state.ParseLabel(in.Epoch), f.v.Head().Revision)
-	if fork == nil || in.AppliedRevision <= fork.Revision || said(i, m) != muster.Running {
+	if fork == nil || in.AppliedRevision <= fork.Revision || said(i, m) != model.Running {
 		return
 	}
 	for _, s := range f.v.ServicesOf(i.ID) {
-		reported := func(r muster.ServiceReportInput) bool { return r.ID == s.ProcessID() }
-		live := s.Status == muster.ServiceRunning || s.Status == muster.ServiceRestarting
+		reported := func(r model.ServiceReportInput) bool { return r.ID == s.ProcessID() }
+		live := s.Status == model.ServiceRunning || s.Status == model.ServiceRestarting
 		if !live || s.Announced || s.DesiredRevision > fork.Revision || slices.ContainsFunc(m.Services, reported) {
 			continue
 		}
 		next := s.Clone()
-		next.Status, next.PID, next.EndedAt = muster.ServiceFailed, nil, new(state.Stamp(f.r.opts.Now()))
+		next.Status, next.PID, next.EndedAt = model.ServiceFailed, nil, new(state.Stamp(f.r.opts.Now()))
 		next.StatusReason = "it was removed after the restored backup was created: remove it again, or start it"
-		next.Health, next.HealthReason = muster.HealthBad, ""
+		next.Health, next.HealthReason = model.HealthBad, ""
 		f.w.AssignService(next, next.StatusReason)
 	}
 }
 
 // foundService returns an UNKNOWN service with the data that its node reports.
-func (r *Registry) foundService(v View, i *muster.Instance, m *muster.ServiceReportInput, record *serviceRecord) *muster.Service {
+func (r *Registry) foundService(v View, i *model.Instance, m *model.ServiceReportInput, record *serviceRecord) *model.Service {
 	if record == nil {
-		record = &serviceRecord{Announced: true, Desired: muster.WantRunning, Service: muster.DeployServiceInput{Name: string(m.ID)}}
+		record = &serviceRecord{Announced: true, Desired: model.WantRunning, Service: model.DeployServiceInput{Name: string(m.ID)}}
 	}
 	s := r.deployed(v, &record.Service)
 	s.Announced, s.OwnsInstance, s.Desired = record.Announced, record.OwnsInstance, record.Desired
 	s.EnvNames = append([]string{}, record.EnvNames...)
 	s.Generation, s.Restarts, s.PID, s.ExitCode = m.Generation, m.Restarts, m.PID, m.ExitCode
-	s.Status = muster.ServiceUnknown
+	s.Status = model.ServiceUnknown
 	s.StatusReason = fmt.Sprintf("found in instance %s; this registry did not deploy it: adopt it with muster instance adopt %s, or remove it", i.ID, i.ID)
 	if len(record.Service.Command) == 0 && record.Service.DeployURL == "" && !hasRecord(record) {
 		s.StatusReason += "; its node can check it but not start it: deploy it again to let muster manage its process"
@@ -188,7 +188,7 @@ func (r *Registry) foundService(v View, i *muster.Instance, m *muster.ServiceRep
 
 // missingEnv returns the names of environment variables whose values were lost with the history that deployed the
 // service.
-func missingEnv(s *muster.Service) []string {
+func missingEnv(s *model.Service) []string {
 	return slices.DeleteFunc(append([]string{}, s.EnvNames...), func(name string) bool {
 		_, known := s.Env[name]
 		return known
@@ -199,9 +199,9 @@ func missingEnv(s *muster.Service) []string {
 func hasRecord(record *serviceRecord) bool { return record.Epoch != "" }
 
 // fit resolves conflicts of a found service with the registry's services about names and node ports.
-func (f *finder) fit(i *muster.Instance, s *muster.Service) {
+func (f *finder) fit(i *model.Instance, s *model.Service) {
 	others := f.v.ServicesOf(i.ID)
-	if slices.ContainsFunc(others, func(o *muster.Service) bool { return !o.Gone() && o.Name == s.Name }) {
+	if slices.ContainsFunc(others, func(o *model.Service) bool { return !o.Gone() && o.Name == s.Name }) {
 		s.Name = string(s.ID)
 	}
 	if s.Publish == nil || s.Publish.Port == 0 {
@@ -211,28 +211,28 @@ func (f *finder) fit(i *muster.Instance, s *muster.Service) {
 		p := other.Publish
 		if !other.Gone() && p != nil && p.Port == s.Publish.Port && p.Protocol == s.Publish.Protocol {
 			s.StatusReason += fmt.Sprintf("; port %d of its node now belongs to service %s: it gets another port when it is adopted", p.Port, other.ID)
-			s.Publish = &muster.Published{Protocol: p.Protocol, Address: s.Publish.Address}
+			s.Publish = &model.Published{Protocol: p.Protocol, Address: s.Publish.Address}
 			return
 		}
 	}
 }
 
 // adoptServices adopts the UNKNOWN services of an instance and reports whether there were any.
-func (r *Registry) adoptServices(v View, w *Writes, i *muster.Instance) (any bool, err error) {
+func (r *Registry) adoptServices(v View, w *Writes, i *model.Instance) (any bool, err error) {
 	for _, s := range v.ServicesOf(i.ID) {
-		if s.Status != muster.ServiceUnknown {
+		if s.Status != model.ServiceUnknown {
 			continue
 		}
 		next := s.Clone()
 		if err := r.givePort(v, next, i); err != nil {
 			return false, err
 		}
-		next.Status, next.StatusReason = muster.ServiceDeploying, ""
+		next.Status, next.StatusReason = model.ServiceDeploying, ""
 		switch {
-		case next.Desired == muster.WantStopped:
-			next.Status = muster.ServiceStopped
-		case i.Status != muster.Running:
-			next.Status, next.StatusReason = muster.ServicePending, "its instance is "+string(i.Status)
+		case next.Desired == model.WantStopped:
+			next.Status = model.ServiceStopped
+		case i.Status != model.Running:
+			next.Status, next.StatusReason = model.ServicePending, "its instance is "+string(i.Status)
 		}
 		w.AssignService(next, "adopted with its instance")
 		any = true
@@ -241,6 +241,6 @@ func (r *Registry) adoptServices(v View, w *Writes, i *muster.Instance) (any boo
 }
 
 // unadopted returns the error for starting or stopping an UNKNOWN service.
-func unadopted(s *muster.Service) error {
-	return muster.Errorf(muster.Conflict, "service %s is UNKNOWN: adopt it with its instance first, with muster instance adopt %s, or remove it", s.ID, s.InstanceID)
+func unadopted(s *model.Service) error {
+	return model.Errorf(model.Conflict, "service %s is UNKNOWN: adopt it with its instance first, with muster instance adopt %s, or remove it", s.ID, s.InstanceID)
 }

@@ -1,22 +1,22 @@
 package registry
 
 import (
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // givePort assigns the requested node port to a service, or a free one when it requests any.
-func (r *Registry) givePort(v View, s *muster.Service, i *muster.Instance) error {
+func (r *Registry) givePort(v View, s *model.Service, i *model.Instance) error {
 	if s.Publish == nil || i.NodeUID == "" {
 		return nil
 	}
 	p := *s.Publish
 	if p.Port == 0 {
 		if p.Port = v.FreePort(i.NodeUID, p.Protocol, r.ports(), r.opts.Now()); p.Port == 0 {
-			return muster.Errorf(muster.NoCapacity, "%s", state.NoPort(r.ports()))
+			return model.Errorf(model.NoCapacity, "%s", state.NoPort(r.ports()))
 		}
 	} else if other := v.PortHolder(i.NodeUID, p); other != nil && other.ID != s.ID && !state.SharePort(s, other) {
-		return &muster.Error{Code: muster.Conflict, Field: "publish.port", Message: "the service " + string(other.ID) +
+		return &model.Error{Code: model.Conflict, Field: "publish.port", Message: "the service " + string(other.ID) +
 			" already uses this port of the node: choose another port, or omit it to get a free one"}
 	}
 	s.Publish = &p

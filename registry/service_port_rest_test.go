@@ -6,22 +6,22 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
 // TestService_AssignedPortRests has a retention of removed objects that is shorter than the rest.
 func TestService_AssignedPortRests(t *testing.T) {
-	for name, end := range map[string]func(*testing.T, *host, *muster.Service){
+	for name, end := range map[string]func(*testing.T, *host, *model.Service){
 		"removed": removeService,
-		"terminated with its instance": func(t *testing.T, h *host, _ *muster.Service) {
+		"terminated with its instance": func(t *testing.T, h *host, _ *model.Service) {
 			if _, _, err := h.TerminateInstance(ctx, h.instance.ID); err != nil {
 				t.Fatal(err)
 			}
 			h.sequence++
 			h.report(t, h.node, h.sequence, nil)
-			wantStatus(t, h.world, h.instance.ID, muster.Terminated)
-			h.instance = h.launch(t, launch(muster.Nano))
+			wantStatus(t, h.world, h.instance.ID, model.Terminated)
+			h.instance = h.launch(t, launch(model.Nano))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -49,10 +49,10 @@ func TestService_PortByNumberIsFreeAtOnce(t *testing.T) {
 }
 
 // exposed deploys a service that asks for a node port, and checks which port it gets.
-func exposed(t *testing.T, h *host, asked, want int) *muster.Service {
+func exposed(t *testing.T, h *host, asked, want int) *model.Service {
 	t.Helper()
-	s := h.deploy(t, func(in *muster.DeployServiceInput) {
-		in.Name, in.Port, in.Publish = fmt.Sprint("web", want), want, &muster.Published{Port: asked, Protocol: muster.TCP}
+	s := h.deploy(t, func(in *model.DeployServiceInput) {
+		in.Name, in.Port, in.Publish = fmt.Sprint("web", want), want, &model.Published{Port: asked, Protocol: model.TCP}
 	})
 	if s.Publish.Port != want {
 		t.Fatalf("%s has port %d, want %d", s.ID, s.Publish.Port, want)
@@ -60,11 +60,11 @@ func exposed(t *testing.T, h *host, asked, want int) *muster.Service {
 	return s
 }
 
-func removeService(t *testing.T, h *host, s *muster.Service) {
+func removeService(t *testing.T, h *host, s *model.Service) {
 	t.Helper()
 	if _, _, err := h.RemoveService(ctx, s.ID); err != nil {
 		t.Fatal(err)
 	}
-	h.tell(t, muster.Running)
-	wantService(t, h, s.ID, muster.ServiceRemoved, muster.HealthUnknown)
+	h.tell(t, model.Running)
+	wantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -21,8 +21,8 @@ func onePort(t *testing.T) (w *world, rest func()) {
 // TestService_GetsItsPortLater has a service placed where no port is free, and started once there is one.
 func TestService_GetsItsPortLater(t *testing.T) {
 	w, rest := onePort(t)
-	in := muster.DeployServiceInput{Type: new(muster.Nano), Queue: true, Command: []string{"x"}, Port: 80, Publish: &muster.Published{Protocol: muster.TCP}}
-	var all []*muster.Service
+	in := model.DeployServiceInput{Type: new(model.Nano), Queue: true, Command: []string{"x"}, Port: 80, Publish: &model.Published{Protocol: model.TCP}}
+	var all []*model.Service
 	for _, name := range []string{"first", "second"} {
 		in.Name = name
 		s, _, err := w.DeployService(ctx, in)
@@ -33,15 +33,15 @@ func TestService_GetsItsPortLater(t *testing.T) {
 	}
 	w.join(t, "n1", 4, 4096)
 	first, second := w.Service(all[0].ID), w.Service(all[1].ID)
-	if first.Publish.Port != 30000 || second.Publish.Port != 0 || second.Status != muster.ServiceFailed || !strings.Contains(second.StatusReason, "every port") {
+	if first.Publish.Port != 30000 || second.Publish.Port != 0 || second.Status != model.ServiceFailed || !strings.Contains(second.StatusReason, "every port") {
 		t.Fatalf("placed they are %+v and %+v", first, second)
 	}
 	_, _, err := w.StartService(ctx, second.ID)
-	wantCode(t, err, muster.NoCapacity)
+	wantCode(t, err, model.NoCapacity)
 	if _, _, err := w.RemoveService(ctx, first.ID); err != nil {
 		t.Fatal(err)
 	}
-	w.report(t, w.Node("n1"), 1, map[muster.InstanceID]muster.InstanceStatus{second.InstanceID: muster.Running})
+	w.report(t, w.Node("n1"), 1, map[model.InstanceID]model.InstanceStatus{second.InstanceID: model.Running})
 	if _, _, err = w.StartService(ctx, second.ID); err == nil || !strings.Contains(err.Error(), "--address-rest") {
 		t.Errorf("started while the port rests: %v", err)
 	}
@@ -56,7 +56,7 @@ func TestService_GetsItsPortLater(t *testing.T) {
 // TestService_GetsItsPortWithItsInstance is TestService_GetsItsPortLater for one whose instance is started again.
 func TestService_GetsItsPortWithItsInstance(t *testing.T) {
 	w, rest := onePort(t)
-	in := muster.DeployServiceInput{Type: new(muster.Nano), Queue: true, Command: []string{"x"}, Port: 80, Publish: &muster.Published{Protocol: muster.TCP}}
+	in := model.DeployServiceInput{Type: new(model.Nano), Queue: true, Command: []string{"x"}, Port: 80, Publish: &model.Published{Protocol: model.TCP}}
 	in.Name = "first"
 	first, _, err := w.DeployService(ctx, in)
 	if err != nil {
@@ -69,7 +69,7 @@ func TestService_GetsItsPortWithItsInstance(t *testing.T) {
 	}
 	w.join(t, "n1", 4, 4096)
 	w.report(t, w.Node("n1"), 1, nil)
-	wantStatus(t, w, second.InstanceID, muster.Failed)
+	wantStatus(t, w, second.InstanceID, model.Failed)
 	if _, _, err := w.RemoveService(ctx, first.ID); err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestService_GetsItsPortWithItsInstance(t *testing.T) {
 	if _, _, err := w.StartInstance(ctx, second.InstanceID); err != nil {
 		t.Fatal(err)
 	}
-	if s := w.Service(second.ID); s.Status != muster.ServicePending || s.Publish.Port != 30000 {
+	if s := w.Service(second.ID); s.Status != model.ServicePending || s.Publish.Port != 30000 {
 		t.Errorf("with its instance, it is %+v", s)
 	}
 	checkLog(t, w)

@@ -3,19 +3,19 @@ package registry
 import (
 	"slices"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Service returns the service, or nil when there is none.
-func (s Seen) Service(id muster.ServiceID) *muster.Service { return s.view().Service(id) }
+func (s Seen) Service(id model.ServiceID) *model.Service { return s.view().Service(id) }
 
 // Service returns the service, or nil when there is none.
-func (r *Registry) Service(id muster.ServiceID) *muster.Service { return Seen{r: r}.Service(id) }
+func (r *Registry) Service(id model.ServiceID) *model.Service { return Seen{r: r}.Service(id) }
 
 // Services returns a page of the services in order of their number.
-func (s Seen) Services(f *muster.ServiceFilter, page muster.PageInput) (*muster.ServiceConnection, error) {
+func (s Seen) Services(f *model.ServiceFilter, page model.PageInput) (*model.ServiceConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -38,30 +38,30 @@ func (s Seen) Services(f *muster.ServiceFilter, page muster.PageInput) (*muster.
 	} else if f != nil && f.Name != nil {
 		all = v.ServicesNamed(*f.Name)
 	}
-	past := func(o *muster.Service) bool {
+	past := func(o *model.Service) bool {
 		return after == "" || state.SequenceNumber(string(o.ID)) > state.SequenceNumber(after)
 	}
-	services, info := take(state.Where(all, func(o *muster.Service) bool { return past(o) && matches(o) }),
+	services, info := take(state.Where(all, func(o *model.Service) bool { return past(o) && matches(o) }),
 		limit, after,
-		func(o *muster.Service) string { return string(o.ID) })
-	c := &muster.ServiceConnection{Edges: make([]*muster.ServiceEdge, 0, len(services)), PageInfo: info, Count: func() int { return count(state.Where(all, matches)) }}
+		func(o *model.Service) string { return string(o.ID) })
+	c := &model.ServiceConnection{Edges: make([]*model.ServiceEdge, 0, len(services)), PageInfo: info, Count: func() int { return count(state.Where(all, matches)) }}
 	for _, o := range services {
-		c.Edges = append(c.Edges, &muster.ServiceEdge{Cursor: edge(string(o.ID)), Node: o})
+		c.Edges = append(c.Edges, &model.ServiceEdge{Cursor: edge(string(o.ID)), Node: o})
 	}
 	return c, nil
 }
 
 // serviceMatcher returns a function that evaluates a filter, including node and health. Removed services match only a
 // filter with a status.
-func serviceMatcher(v View, f *muster.ServiceFilter) (func(*muster.Service) bool, error) {
+func serviceMatcher(v View, f *model.ServiceFilter) (func(*model.Service) bool, error) {
 	if f == nil {
-		return func(o *muster.Service) bool { return !o.Gone() }, nil
+		return func(o *model.Service) bool { return !o.Gone() }, nil
 	}
 	uid, err := uidOf(v, f.NodeID)
 	if err != nil {
 		return nil, err
 	}
-	return func(o *muster.Service) bool {
+	return func(o *model.Service) bool {
 		return f.Matches(o) && (!o.Gone() || len(f.Status) > 0) &&
 			(uid == "" || state.NodeOf(v.AnyInstance(o.InstanceID)) == uid) &&
 			(len(f.Health) == 0 || slices.Contains(f.Health, health(v, o).Health))
@@ -69,48 +69,48 @@ func serviceMatcher(v View, f *muster.ServiceFilter) (func(*muster.Service) bool
 }
 
 // ServicesOf returns the services of an instance that are not removed.
-func (r *Registry) ServicesOf(i *muster.Instance) []*muster.Service {
-	return slices.DeleteFunc(append([]*muster.Service{}, r.View().ServicesOf(i.ID)...), (*muster.Service).Gone)
+func (r *Registry) ServicesOf(i *model.Instance) []*model.Service {
+	return slices.DeleteFunc(append([]*model.Service{}, r.View().ServicesOf(i.ID)...), (*model.Service).Gone)
 }
 
 // wellness is the health of a service, including its instance and node, with the reason.
 type wellness struct {
-	Health muster.ServiceHealth
+	Health model.ServiceHealth
 	Reason string
 }
 
 // health returns the health of a service. A service that should run is unhealthy if its instance or its node is.
-func health(v View, s *muster.Service) wellness {
+func health(v View, s *model.Service) wellness {
 	i := v.AnyInstance(s.InstanceID)
-	meant := s.Desired == muster.WantRunning && s.StartedAt != nil && !s.Gone()
-	if i != nil && meant && i.Status != muster.Running {
-		return wellness{muster.HealthBad, "its instance " + string(i.ID) + " is " + string(i.Status)}
+	meant := s.Desired == model.WantRunning && s.StartedAt != nil && !s.Gone()
+	if i != nil && meant && i.Status != model.Running {
+		return wellness{model.HealthBad, "its instance " + string(i.ID) + " is " + string(i.Status)}
 	}
-	if n := v.NodeByUID(state.NodeOf(i)); n != nil && meant && n.Status != muster.Healthy {
-		return wellness{muster.HealthBad, "its node " + string(n.ID) +
+	if n := v.NodeByUID(state.NodeOf(i)); n != nil && meant && n.Status != model.Healthy {
+		return wellness{model.HealthBad, "its node " + string(n.ID) +
 			" is " + string(n.Status) + ": " + n.StatusReason}
 	}
 	reason := s.HealthReason
-	if s.Health != muster.HealthOK && reason == "" {
+	if s.Health != model.HealthOK && reason == "" {
 		reason = s.StatusReason
 	}
 	return wellness{s.Health, reason}
 }
 
 // ServiceHealth returns the health of a service, including that of its instance and node.
-func (r *Registry) ServiceHealth(s *muster.Service) muster.ServiceHealth {
+func (r *Registry) ServiceHealth(s *model.Service) model.ServiceHealth {
 	return health(r.View(), s).Health
 }
 
 // ServiceEvidence returns why a service is not healthy, or nil when it is.
-func (r *Registry) ServiceEvidence(s *muster.Service) *muster.Evidence {
+func (r *Registry) ServiceEvidence(s *model.Service) *model.Evidence {
 	v := r.View()
 	w := health(v, s)
-	if w.Health == muster.HealthOK {
+	if w.Health == model.HealthOK {
 		return nil
 	}
-	e := &muster.Evidence{Reason: w.Reason, ExitCode: s.ExitCode}
-	if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n != nil && n.Status != muster.Healthy {
+	e := &model.Evidence{Reason: w.Reason, ExitCode: s.ExitCode}
+	if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n != nil && n.Status != model.Healthy {
 		if of := r.NodeEvidence(n); of != nil {
 			e.LastBeat, e.Silence, e.MissedBeats, e.ClockSkew = of.LastBeat, of.Silence, of.MissedBeats, of.ClockSkew
 		}
@@ -119,6 +119,6 @@ func (r *Registry) ServiceEvidence(s *muster.Service) *muster.Evidence {
 }
 
 // CheckResults returns the results of a service's checks, with their last output if it is known.
-func (r *Registry) CheckResults(s *muster.Service) []muster.CheckResult {
+func (r *Registry) CheckResults(s *model.Service) []model.CheckResult {
 	return r.outputs.onto(s)
 }

@@ -8,19 +8,19 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
 // tellAs is tell of another start of the instance than its present one.
-func (h *host) tellAs(t *testing.T, generation int64, status muster.InstanceStatus, services ...muster.ServiceReportInput) {
+func (h *host) tellAs(t *testing.T, generation int64, status model.InstanceStatus, services ...model.ServiceReportInput) {
 	t.Helper()
 	info := h.ServerInfo()
 	i := h.Instance(h.instance.ID)
 	h.sequence++
-	_, _, err := h.ReportInstances(ctx, muster.ReportInstancesInput{
+	_, _, err := h.ReportInstances(ctx, model.ReportInstancesInput{
 		UID: h.node.UID, Incarnation: h.node.Incarnation, Sequence: h.sequence, Epoch: info.Epoch,
-		Instances: []muster.InstanceReportInput{{
+		Instances: []model.InstanceReportInput{{
 			Machine: i.Machine, Epoch: info.Epoch, ID: i.ID, Generation: generation, Status: status, Services: services,
 		}},
 	})
@@ -35,20 +35,20 @@ func TestService_AReportOfAnEarlierStartSaysNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
 		s := registered(t, h, nil)
-		well := said(s, muster.ServiceRunning, muster.HealthOK)
-		h.tell(t, muster.Running, well)
+		well := said(s, model.ServiceRunning, model.HealthOK)
+		h.tell(t, model.Running, well)
 		wantEntries(t, h.world, "web", 1)
 		if _, _, err := h.RestartInstance(ctx, h.instance.ID); err != nil {
 			t.Fatal(err)
 		}
-		h.tellAs(t, 1, muster.Running, well)
-		wantService(t, h, s.ID, muster.ServicePending, muster.HealthBad)
-		h.tell(t, muster.Running)
-		wantService(t, h, s.ID, muster.ServiceDeploying, muster.HealthUnknown)
+		h.tellAs(t, 1, model.Running, well)
+		wantService(t, h, s.ID, model.ServicePending, model.HealthBad)
+		h.tell(t, model.Running)
+		wantService(t, h, s.ID, model.ServiceDeploying, model.HealthUnknown)
 		wantEntries(t, h.world, "web", 0)
-		h.tellAs(t, 3, muster.Running, well)
-		wantService(t, h, s.ID, muster.ServiceDeploying, muster.HealthUnknown)
-		h.tell(t, muster.Running, well)
+		h.tellAs(t, 3, model.Running, well)
+		wantService(t, h, s.ID, model.ServiceDeploying, model.HealthUnknown)
+		h.tell(t, model.Running, well)
 		wantEntries(t, h.world, "web", 1)
 		checkLog(t, h.world)
 	})
@@ -58,23 +58,23 @@ func TestService_AReportOfAnEarlierStartSaysNothing(t *testing.T) {
 func TestService_NothingRunsInAnInstanceThatHasEnded(t *testing.T) {
 	h := newHost(t, setup{})
 	s := h.deploy(t, nil)
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
-	h.tell(t, muster.Failed)
-	wantService(t, h, s.ID, muster.ServicePending, muster.HealthBad)
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
-	wantService(t, h, s.ID, muster.ServicePending, muster.HealthBad)
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
+	h.tell(t, model.Failed)
+	wantService(t, h, s.ID, model.ServicePending, model.HealthBad)
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
+	wantService(t, h, s.ID, model.ServicePending, model.HealthBad)
 	checkLog(t, h.world)
 }
 
 func TestService_SomeStatusesAreNotForAgentsToSay(t *testing.T) {
-	for _, status := range []muster.ServiceStatus{muster.ServicePending, muster.ServiceLost, muster.ServiceRemoving, muster.ServiceRemoved} {
+	for _, status := range []model.ServiceStatus{model.ServicePending, model.ServiceLost, model.ServiceRemoving, model.ServiceRemoved} {
 		t.Run(string(status), func(t *testing.T) {
 			h := newHost(t, setup{})
 			s := h.deploy(t, nil)
-			h.tell(t, muster.Running, said(s, status, muster.HealthUnknown))
-			wantService(t, h, s.ID, muster.ServiceDeploying, muster.HealthUnknown)
-			h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
-			wantService(t, h, s.ID, muster.ServiceRunning, muster.HealthOK)
+			h.tell(t, model.Running, said(s, status, model.HealthUnknown))
+			wantService(t, h, s.ID, model.ServiceDeploying, model.HealthUnknown)
+			h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
+			wantService(t, h, s.ID, model.ServiceRunning, model.HealthOK)
 		})
 	}
 }
@@ -85,17 +85,17 @@ func TestService_IsForgottenWithItsInstance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{opts: registry.Options{TerminatedTTL: time.Minute}})
 		s := h.deploy(t, nil)
-		early := h.deploy(t, func(in *muster.DeployServiceInput) { in.Name, in.Port = "early", 81 })
+		early := h.deploy(t, func(in *model.DeployServiceInput) { in.Name, in.Port = "early", 81 })
 		if _, _, err := h.RemoveService(ctx, early.ID); err != nil {
 			t.Fatal(err)
 		}
-		h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+		h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 		time.Sleep(30 * time.Second)
 		if _, _, err := h.TerminateInstance(ctx, h.instance.ID); err != nil {
 			t.Fatal(err)
 		}
 		h.report(t, h.node, h.sequence+1, nil)
-		wantService(t, h, s.ID, muster.ServiceRemoved, muster.HealthUnknown)
+		wantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
 		time.Sleep(35 * time.Second)
 		if h.Service(early.ID) != nil || h.Service(s.ID) == nil {
 			t.Errorf("after its minute: %+v, and before: %+v", h.Service(early.ID), h.Service(s.ID))
@@ -111,19 +111,19 @@ func TestService_IsForgottenWithItsInstance(t *testing.T) {
 // Whoever reads the log is told what changed, not only that a node said so.
 func TestService_ReportsSayWhatChanged(t *testing.T) {
 	h := newHost(t, setup{})
-	s := h.deploy(t, func(in *muster.DeployServiceInput) { in.Checks = []muster.Check{{Name: "up", Kind: muster.TCPCheck}} })
-	report := func(health muster.ServiceHealth, check muster.CheckStatus, pid, restarts int, why string) {
-		m := said(s, muster.ServiceRunning, health)
+	s := h.deploy(t, func(in *model.DeployServiceInput) { in.Checks = []model.Check{{Name: "up", Kind: model.TCPCheck}} })
+	report := func(health model.ServiceHealth, check model.CheckStatus, pid, restarts int, why string) {
+		m := said(s, model.ServiceRunning, health)
 		m.PID, m.Restarts, m.HealthReason = &pid, restarts, why
-		m.Checks = []muster.CheckResult{{Name: "up", Status: check}}
-		h.tell(t, muster.Running, m)
+		m.Checks = []model.CheckResult{{Name: "up", Status: check}}
+		h.tell(t, model.Running, m)
 	}
-	report(muster.HealthUnknown, muster.CheckUnknown, 7, 0, "")
-	report(muster.HealthOK, muster.CheckOK, 7, 0, "")
-	report(muster.HealthBad, muster.CheckCritical, 7, 0, "its check up is CRITICAL")
-	report(muster.HealthBad, muster.CheckWarning, 7, 0, "")
-	report(muster.HealthBad, muster.CheckWarning, 8, 1, "")
-	report(muster.HealthBad, muster.CheckWarning, 9, 1, "")
+	report(model.HealthUnknown, model.CheckUnknown, 7, 0, "")
+	report(model.HealthOK, model.CheckOK, 7, 0, "")
+	report(model.HealthBad, model.CheckCritical, 7, 0, "its check up is CRITICAL")
+	report(model.HealthBad, model.CheckWarning, 7, 0, "")
+	report(model.HealthBad, model.CheckWarning, 8, 1, "")
+	report(model.HealthBad, model.CheckWarning, 9, 1, "")
 	page, err := h.Changes(ctx, nil, new(string(s.ID)), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -153,13 +153,13 @@ func (h *host) prune(t *testing.T) (back func()) {
 		in.UID, in.Incarnation = &h.node.UID, h.node.Incarnation+1
 		i := h.Instance(h.instance.ID)
 		in.Epoch = h.ServerInfo().Epoch
-		in.Instances = []muster.InstanceReportInput{{Machine: i.Machine, Epoch: in.Epoch, ID: i.ID, Generation: i.Generation, Status: muster.Running}}
+		in.Instances = []model.InstanceReportInput{{Machine: i.Machine, Epoch: in.Epoch, ID: i.ID, Generation: i.Generation, Status: model.Running}}
 		out, err := h.RegisterNode(ctx, in)
 		if err != nil {
 			t.Fatal(err)
 		}
 		h.node, h.sequence = out.Node, 0
-		if h.Instance(h.instance.ID).Status == muster.Terminated && (len(out.Remove) != 1 || out.Remove[0] != i.Machine) {
+		if h.Instance(h.instance.ID).Status == model.Terminated && (len(out.Remove) != 1 || out.Remove[0] != i.Machine) {
 			t.Errorf("of a machine that is terminated it is told to remove %v", out.Remove)
 		}
 	}
@@ -171,18 +171,18 @@ func TestService_IsRemovedWhenItsNodeReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHost(t, setup{})
 		s := h.deploy(t, nil)
-		h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+		h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 		back := h.prune(t)
-		if s, _, err := h.RemoveService(ctx, s.ID); err != nil || s.Status != muster.ServiceRemoving {
+		if s, _, err := h.RemoveService(ctx, s.ID); err != nil || s.Status != model.ServiceRemoving {
 			t.Fatalf("%+v, %v", s, err)
 		}
 		back()
 		told, err := h.Assignments(ctx, h.node.UID, h.node.Incarnation)
-		if err != nil || len(told.Instances) != 1 || len(told.Instances[0].Services) != 1 || told.Instances[0].Services[0].Desired != muster.WantTerminated {
+		if err != nil || len(told.Instances) != 1 || len(told.Instances[0].Services) != 1 || told.Instances[0].Services[0].Desired != model.WantTerminated {
 			t.Fatalf("it is told %+v, %v", told, err)
 		}
-		h.tell(t, muster.Running)
-		wantService(t, h, s.ID, muster.ServiceRemoved, muster.HealthUnknown)
+		h.tell(t, model.Running)
+		wantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
 		checkLog(t, h.world)
 	})
 }
@@ -193,17 +193,17 @@ func TestService_GoesWithItsInstanceWhenItsNodeIsGone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newHost(t, setup{})
-				size := muster.Nano
-				s, _, err := h.DeployService(ctx, muster.DeployServiceInput{
+				size := model.Nano
+				s, _, err := h.DeployService(ctx, model.DeployServiceInput{
 					Type: &size, NodeID: new("n1"), Name: "web", Command: []string{"httpd"}, Port: 80,
-					RegisterWhenStable: []muster.RegistrationSpec{{Cluster: "prod", Protocol: "http"}},
+					RegisterWhenStable: []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}},
 				})
 				if err != nil {
 					t.Fatal(err)
 				}
 				h.instance = h.Instance(s.InstanceID)
-				h.tell(t, muster.Running)
-				h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+				h.tell(t, model.Running)
+				h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 				remove := func() {
 					if _, _, err := h.RemoveService(ctx, s.ID); err != nil {
 						t.Fatal(err)
@@ -211,16 +211,16 @@ func TestService_GoesWithItsInstanceWhenItsNodeIsGone(t *testing.T) {
 				}
 				if first {
 					remove()
-					wantService(t, h, s.ID, muster.ServiceRemoving, muster.HealthUnknown)
+					wantService(t, h, s.ID, model.ServiceRemoving, model.HealthUnknown)
 				}
 				back := h.prune(t)
 				if !first {
 					remove()
 				}
-				wantService(t, h, s.ID, muster.ServiceRemoved, muster.HealthUnknown)
-				wantStatus(t, h.world, s.InstanceID, muster.Terminated)
+				wantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
+				wantStatus(t, h.world, s.InstanceID, model.Terminated)
 				back()
-				wantStatus(t, h.world, s.InstanceID, muster.Terminated)
+				wantStatus(t, h.world, s.InstanceID, model.Terminated)
 				checkLog(t, h.world)
 			})
 		})
@@ -231,46 +231,46 @@ func TestService_GoesWithItsInstanceWhenItsNodeIsGone(t *testing.T) {
 // being removed, has ended for good.
 func TestService_VanishesWithItsInstance(t *testing.T) {
 	h := newHost(t, setup{})
-	size := muster.Nano
-	s, _, err := h.DeployService(ctx, muster.DeployServiceInput{
-		Type: &size, Name: "web", Command: []string{"httpd"}, Port: 80, RegisterWhenStable: []muster.RegistrationSpec{{Cluster: "prod", Protocol: "http"}},
+	size := model.Nano
+	s, _, err := h.DeployService(ctx, model.DeployServiceInput{
+		Type: &size, Name: "web", Command: []string{"httpd"}, Port: 80, RegisterWhenStable: []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	h.instance = h.Instance(s.InstanceID)
-	h.tell(t, muster.Running)
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+	h.tell(t, model.Running)
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 	h.awaitEntry(t, s)
 	if _, _, err := h.RemoveService(ctx, s.ID); err != nil {
 		t.Fatal(err)
 	}
-	wantStatus(t, h.world, s.InstanceID, muster.Running)
+	wantStatus(t, h.world, s.InstanceID, model.Running)
 	h.report(t, h.node, h.sequence+1, nil)
-	wantService(t, h, s.ID, muster.ServiceRemoved, muster.HealthUnknown)
+	wantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
 	h.report(t, h.node, h.sequence+2, nil)
-	wantStatus(t, h.world, s.InstanceID, muster.Terminated)
+	wantStatus(t, h.world, s.InstanceID, model.Terminated)
 	checkLog(t, h.world)
 }
 
 // One report may say that both are gone, and the agent has no other to send.
 func TestService_GoesInOneReportWithItsInstance(t *testing.T) {
 	h := newHost(t, setup{})
-	size := muster.Nano
-	s, _, err := h.DeployService(ctx, muster.DeployServiceInput{Type: &size, Name: "web", Command: []string{"httpd"}})
+	size := model.Nano
+	s, _, err := h.DeployService(ctx, model.DeployServiceInput{Type: &size, Name: "web", Command: []string{"httpd"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	h.instance = h.Instance(s.InstanceID)
-	h.tell(t, muster.Running)
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+	h.tell(t, model.Running)
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 	if _, _, err := h.RemoveService(ctx, s.ID); err != nil {
 		t.Fatal(err)
 	}
-	wantStatus(t, h.world, s.InstanceID, muster.Terminating)
+	wantStatus(t, h.world, s.InstanceID, model.Terminating)
 	h.report(t, h.node, h.sequence+1, nil)
-	wantService(t, h, s.ID, muster.ServiceRemoved, muster.HealthUnknown)
-	wantStatus(t, h.world, s.InstanceID, muster.Terminated)
+	wantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
+	wantStatus(t, h.world, s.InstanceID, model.Terminated)
 	checkLog(t, h.world)
 }
 
@@ -278,29 +278,29 @@ func TestService_GoesInOneReportWithItsInstance(t *testing.T) {
 func TestService_IsGoneWhenNoMachineHasIt(t *testing.T) {
 	h := newHost(t, setup{})
 	s := h.deploy(t, nil)
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 	if _, _, err := h.RestartInstance(ctx, h.instance.ID); err != nil {
 		t.Fatal(err)
 	}
-	h.tell(t, muster.Failed)
+	h.tell(t, model.Failed)
 	if _, _, err := h.RemoveService(ctx, s.ID); err != nil {
 		t.Fatal(err)
 	}
 	i, info := h.Instance(h.instance.ID), h.ServerInfo()
-	before := muster.InstanceReportInput{Machine: strings.TrimSuffix(i.Machine, "-2") + "-1", Epoch: info.Epoch, ID: i.ID, Generation: 1, Status: muster.Failed}
-	now := muster.InstanceReportInput{Machine: i.Machine, Epoch: info.Epoch, ID: i.ID, Generation: 2, Status: muster.Failed}
-	report := func(machines ...muster.InstanceReportInput) {
+	before := model.InstanceReportInput{Machine: strings.TrimSuffix(i.Machine, "-2") + "-1", Epoch: info.Epoch, ID: i.ID, Generation: 1, Status: model.Failed}
+	now := model.InstanceReportInput{Machine: i.Machine, Epoch: info.Epoch, ID: i.ID, Generation: 2, Status: model.Failed}
+	report := func(machines ...model.InstanceReportInput) {
 		h.sequence++
-		if _, _, err := h.ReportInstances(ctx, muster.ReportInstancesInput{
+		if _, _, err := h.ReportInstances(ctx, model.ReportInstancesInput{
 			UID: h.node.UID, Incarnation: 1, Sequence: h.sequence, Epoch: info.Epoch, AppliedRevision: h.DesiredRevision(h.node), Instances: machines,
 		}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	now.Services = []muster.ServiceReportInput{said(s, muster.ServiceRemoving, muster.HealthUnknown)}
+	now.Services = []model.ServiceReportInput{said(s, model.ServiceRemoving, model.HealthUnknown)}
 	report(before, now)
-	wantService(t, h, s.ID, muster.ServiceRemoving, muster.HealthUnknown)
+	wantService(t, h, s.ID, model.ServiceRemoving, model.HealthUnknown)
 	report(before)
-	wantService(t, h, s.ID, muster.ServiceRemoved, muster.HealthUnknown)
+	wantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
 	checkLog(t, h.world)
 }

@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
 // host is a world with one node and a running instance on it.
 type host struct {
 	*world
-	node     *muster.Node
-	instance *muster.Instance
+	node     *model.Node
+	instance *model.Instance
 	sequence int64
 }
 
@@ -22,20 +22,20 @@ func newHost(t *testing.T, s setup) *host {
 	t.Helper()
 	w := open(t, s)
 	n := w.join(t, "n1", 4, 4096)
-	h := &host{world: w, node: n, instance: w.launch(t, launch(muster.Nano))}
-	h.tell(t, muster.Running)
+	h := &host{world: w, node: n, instance: w.launch(t, launch(model.Nano))}
+	h.tell(t, model.Running)
 	return h
 }
 
 // tell reports the instance with its services, of which those that are left out are not there.
-func (h *host) tell(t *testing.T, status muster.InstanceStatus, services ...muster.ServiceReportInput) {
+func (h *host) tell(t *testing.T, status model.InstanceStatus, services ...model.ServiceReportInput) {
 	t.Helper()
 	info := h.ServerInfo()
 	i := h.Instance(h.instance.ID)
 	h.sequence++
-	_, _, err := h.ReportInstances(ctx, muster.ReportInstancesInput{
+	_, _, err := h.ReportInstances(ctx, model.ReportInstancesInput{
 		UID: h.node.UID, Incarnation: h.node.Incarnation, Sequence: h.sequence, Epoch: info.Epoch, AppliedRevision: h.DesiredRevision(h.node),
-		Instances: []muster.InstanceReportInput{{
+		Instances: []model.InstanceReportInput{{
 			Machine: i.Machine, Epoch: info.Epoch, ID: i.ID, Generation: i.Generation, Status: status, Services: services,
 		}},
 	})
@@ -44,7 +44,7 @@ func (h *host) tell(t *testing.T, status muster.InstanceStatus, services ...must
 	}
 }
 
-func (h *host) deploy(t *testing.T, change func(*muster.DeployServiceInput)) *muster.Service {
+func (h *host) deploy(t *testing.T, change func(*model.DeployServiceInput)) *model.Service {
 	t.Helper()
 	in := web(h.instance.ID)
 	if change != nil {
@@ -57,21 +57,21 @@ func (h *host) deploy(t *testing.T, change func(*muster.DeployServiceInput)) *mu
 	return s
 }
 
-func web(id muster.InstanceID) muster.DeployServiceInput {
-	return muster.DeployServiceInput{InstanceID: &id, Name: "web", Command: []string{"httpd"}, Port: 80}
+func web(id model.InstanceID) model.DeployServiceInput {
+	return model.DeployServiceInput{InstanceID: &id, Name: "web", Command: []string{"httpd"}, Port: 80}
 }
 
 // said is a report of a service's present generation.
-func said(s *muster.Service, status muster.ServiceStatus, health muster.ServiceHealth) muster.ServiceReportInput {
+func said(s *model.Service, status model.ServiceStatus, health model.ServiceHealth) model.ServiceReportInput {
 	pid := 4711
-	m := muster.ServiceReportInput{ID: s.ID, Generation: s.Generation, Status: status, Health: health}
-	if status == muster.ServiceRunning {
+	m := model.ServiceReportInput{ID: s.ID, Generation: s.Generation, Status: status, Health: health}
+	if status == model.ServiceRunning {
 		m.PID = &pid
 	}
 	return m
 }
 
-func wantService(t *testing.T, h *host, id muster.ServiceID, status muster.ServiceStatus, health muster.ServiceHealth) *muster.Service {
+func wantService(t *testing.T, h *host, id model.ServiceID, status model.ServiceStatus, health model.ServiceHealth) *model.Service {
 	t.Helper()
 	s := h.Service(id)
 	if s == nil || s.Status != status || h.ServiceHealth(s) != health {
@@ -83,40 +83,40 @@ func wantService(t *testing.T, h *host, id muster.ServiceID, status muster.Servi
 func TestService_Lives(t *testing.T) {
 	h := newHost(t, setup{})
 	s := h.deploy(t, nil)
-	wantService(t, h, s.ID, muster.ServiceDeploying, muster.HealthUnknown)
+	wantService(t, h, s.ID, model.ServiceDeploying, model.HealthUnknown)
 	assigned, err := h.Assignments(ctx, h.node.UID, 1)
 	if err != nil || len(assigned.Instances) != 1 || len(assigned.Instances[0].Services) != 1 || assigned.DesiredRevision != s.Revision {
 		t.Fatalf("assigned: %+v, %v", assigned, err)
 	}
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
-	s = wantService(t, h, s.ID, muster.ServiceRunning, muster.HealthOK)
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
+	s = wantService(t, h, s.ID, model.ServiceRunning, model.HealthOK)
 	if s.PID == nil || s.StartedAt == nil {
 		t.Errorf("it has no pid or start: %+v", s)
 	}
 	if _, _, err := h.StopService(ctx, s.ID); err != nil {
 		t.Fatal(err)
 	}
-	s = wantService(t, h, s.ID, muster.ServiceStopping, muster.HealthUnknown)
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
-	wantService(t, h, s.ID, muster.ServiceStopping, muster.HealthUnknown)
-	h.tell(t, muster.Running, said(s, muster.ServiceStopped, muster.HealthUnknown))
-	wantService(t, h, s.ID, muster.ServiceStopped, muster.HealthUnknown)
+	s = wantService(t, h, s.ID, model.ServiceStopping, model.HealthUnknown)
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
+	wantService(t, h, s.ID, model.ServiceStopping, model.HealthUnknown)
+	h.tell(t, model.Running, said(s, model.ServiceStopped, model.HealthUnknown))
+	wantService(t, h, s.ID, model.ServiceStopped, model.HealthUnknown)
 	s, _, err = h.StartService(ctx, s.ID)
 	if err != nil || s.Generation != 2 {
 		t.Fatalf("started: %+v, %v", s, err)
 	}
-	h.tell(t, muster.Running, muster.ServiceReportInput{ID: s.ID, Generation: 1, Status: muster.ServiceStopped, Health: muster.HealthUnknown})
-	wantService(t, h, s.ID, muster.ServiceDeploying, muster.HealthUnknown) // a report of the past
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+	h.tell(t, model.Running, model.ServiceReportInput{ID: s.ID, Generation: 1, Status: model.ServiceStopped, Health: model.HealthUnknown})
+	wantService(t, h, s.ID, model.ServiceDeploying, model.HealthUnknown) // a report of the past
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 	if _, _, err := h.RemoveService(ctx, s.ID); err != nil {
 		t.Fatal(err)
 	}
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
-	wantService(t, h, s.ID, muster.ServiceRemoving, muster.HealthUnknown)
-	h.tell(t, muster.Running)
-	wantService(t, h, s.ID, muster.ServiceRemoved, muster.HealthUnknown)
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
+	wantService(t, h, s.ID, model.ServiceRemoving, model.HealthUnknown)
+	h.tell(t, model.Running)
+	wantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
 	_, _, err = h.StartService(ctx, s.ID)
-	wantCode(t, err, muster.NotFound)
+	wantCode(t, err, model.NotFound)
 	checkLog(t, h.world)
 }
 
@@ -124,22 +124,22 @@ func TestService_FollowsItsInstance(t *testing.T) {
 	dir := t.TempDir()
 	h := newHost(t, setup{dir: dir})
 	s := h.deploy(t, nil)
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 	if _, _, err := h.StopInstance(ctx, h.instance.ID); err != nil {
 		t.Fatal(err)
 	}
-	wantService(t, h, s.ID, muster.ServicePending, muster.HealthBad)
-	h.tell(t, muster.Stopped)
-	_, _, err := h.DeployService(ctx, muster.DeployServiceInput{InstanceID: &h.instance.ID, Name: "other", Command: []string{"x"}})
-	wantCode(t, err, muster.Conflict)
+	wantService(t, h, s.ID, model.ServicePending, model.HealthBad)
+	h.tell(t, model.Stopped)
+	_, _, err := h.DeployService(ctx, model.DeployServiceInput{InstanceID: &h.instance.ID, Name: "other", Command: []string{"x"}})
+	wantCode(t, err, model.Conflict)
 	if !strings.Contains(err.Error(), "muster instance start") {
 		t.Errorf("the message does not say what to do: %v", err)
 	}
 	if _, _, err := h.StartInstance(ctx, h.instance.ID); err != nil {
 		t.Fatal(err)
 	}
-	h.tell(t, muster.Running)
-	wantService(t, h, s.ID, muster.ServiceDeploying, muster.HealthUnknown)
+	h.tell(t, model.Running)
+	wantService(t, h, s.ID, model.ServiceDeploying, model.HealthUnknown)
 	before := h.Service(s.ID)
 	h.stop()
 	h.world = open(t, setup{dir: dir})
@@ -153,16 +153,16 @@ func TestService_FollowsItsInstance(t *testing.T) {
 	if _, _, err := h.TerminateInstance(ctx, h.instance.ID); err != nil {
 		t.Fatal(err)
 	}
-	wantService(t, h, s.ID, muster.ServicePending, muster.HealthBad)
+	wantService(t, h, s.ID, model.ServicePending, model.HealthBad)
 	h.report(t, h.node, 100, nil)
-	wantService(t, h, s.ID, muster.ServiceRemoved, muster.HealthUnknown)
+	wantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
 	checkLog(t, h.world)
 }
 
 func TestService_LaunchesAnInstanceAndTakesItAlong(t *testing.T) {
 	h := newHost(t, setup{})
-	size := muster.Nano
-	in := muster.DeployServiceInput{Type: &size, Name: "web", Command: []string{"httpd"}, Port: 80, RequestID: "r1", Publish: &muster.Published{Protocol: muster.TCP}}
+	size := model.Nano
+	in := model.DeployServiceInput{Type: &size, Name: "web", Command: []string{"httpd"}, Port: 80, RequestID: "r1", Publish: &model.Published{Protocol: model.TCP}}
 	s, _, err := h.DeployService(ctx, in)
 	if err != nil {
 		t.Fatal(err)
@@ -172,36 +172,36 @@ func TestService_LaunchesAnInstanceAndTakesItAlong(t *testing.T) {
 		t.Fatalf("the same request made %v, %v", again, err)
 	}
 	i := h.Instance(s.InstanceID)
-	if i == nil || i.Name != "web" || s.Status != muster.ServicePending || s.Publish.Port != muster.DefaultPortFrom || !s.OwnsInstance {
+	if i == nil || i.Name != "web" || s.Status != model.ServicePending || s.Publish.Port != model.DefaultPortFrom || !s.OwnsInstance {
 		t.Fatalf("it is in %+v: %+v", i, s)
 	}
 	if _, _, err := h.RemoveService(ctx, s.ID); err != nil {
 		t.Fatal(err)
 	}
-	wantStatus(t, h.world, i.ID, muster.Terminating)
+	wantStatus(t, h.world, i.ID, model.Terminating)
 }
 
 func TestService_IsDrainedBeforeItsInstanceGoes(t *testing.T) {
 	h := newHost(t, setup{})
-	size := muster.Nano
-	s, _, err := h.DeployService(ctx, muster.DeployServiceInput{
-		Type: &size, Name: "web", Command: []string{"httpd"}, Port: 80, RegisterWhenStable: []muster.RegistrationSpec{{Cluster: "prod", Protocol: "http"}},
+	size := model.Nano
+	s, _, err := h.DeployService(ctx, model.DeployServiceInput{
+		Type: &size, Name: "web", Command: []string{"httpd"}, Port: 80, RegisterWhenStable: []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	h.instance = h.Instance(s.InstanceID)
-	h.tell(t, muster.Running)
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
+	h.tell(t, model.Running)
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
 	h.awaitEntry(t, s)
 	if _, _, err := h.RemoveService(ctx, s.ID); err != nil {
 		t.Fatal(err)
 	}
-	h.tell(t, muster.Running, said(s, muster.ServiceStopping, muster.HealthUnknown))
-	wantStatus(t, h.world, s.InstanceID, muster.Running)
-	h.tell(t, muster.Running)
-	wantStatus(t, h.world, s.InstanceID, muster.Terminating)
-	if s = h.Service(s.ID); s.Status != muster.ServiceRemoved {
+	h.tell(t, model.Running, said(s, model.ServiceStopping, model.HealthUnknown))
+	wantStatus(t, h.world, s.InstanceID, model.Running)
+	h.tell(t, model.Running)
+	wantStatus(t, h.world, s.InstanceID, model.Terminating)
+	if s = h.Service(s.ID); s.Status != model.ServiceRemoved {
 		t.Errorf("the service is %s", s.Status)
 	}
 	checkLog(t, h.world)
@@ -209,11 +209,11 @@ func TestService_IsDrainedBeforeItsInstanceGoes(t *testing.T) {
 
 func TestService_Ports(t *testing.T) {
 	h := newHost(t, setup{})
-	publish := func(port int) func(*muster.DeployServiceInput) {
-		return func(in *muster.DeployServiceInput) {
+	publish := func(port int) func(*model.DeployServiceInput) {
+		return func(in *model.DeployServiceInput) {
 			in.Name, in.Port, in.Publish = "p"+time.Now().Format("150405.000000000")[7:], 0, nil
 			in.Port = 1000 + len(h.ServicesOf(h.instance))
-			in.Publish = &muster.Published{Port: port, Protocol: muster.TCP}
+			in.Publish = &model.Published{Port: port, Protocol: model.TCP}
 		}
 	}
 	first, second := h.deploy(t, publish(0)), h.deploy(t, publish(0))
@@ -224,16 +224,16 @@ func TestService_Ports(t *testing.T) {
 	in := web(h.instance.ID)
 	publish(8080)(&in)
 	_, _, err := h.DeployService(ctx, in)
-	wantCode(t, err, muster.Conflict)
-	in.Publish.Protocol = muster.UDP
+	wantCode(t, err, model.Conflict)
+	in.Publish.Protocol = model.UDP
 	if _, _, err := h.DeployService(ctx, in); err != nil {
 		t.Errorf("UDP is another port: %v", err)
 	}
-	size := muster.Nano
-	_, _, err = h.DeployService(ctx, muster.DeployServiceInput{Type: &size, Name: "elsewhere", Command: []string{"x"}, Port: 80, Publish: &muster.Published{Port: 8080, Protocol: muster.TCP}})
-	wantCode(t, err, muster.NoCapacity)
+	size := model.Nano
+	_, _, err = h.DeployService(ctx, model.DeployServiceInput{Type: &size, Name: "elsewhere", Command: []string{"x"}, Port: 80, Publish: &model.Published{Port: 8080, Protocol: model.TCP}})
+	wantCode(t, err, model.NoCapacity)
 	other := h.join(t, "n2", 4, 4096)
-	s, _, err := h.DeployService(ctx, muster.DeployServiceInput{Type: &size, Name: "elsewhere", Command: []string{"x"}, Port: 80, Publish: &muster.Published{Port: 8080, Protocol: muster.TCP}})
+	s, _, err := h.DeployService(ctx, model.DeployServiceInput{Type: &size, Name: "elsewhere", Command: []string{"x"}, Port: 80, Publish: &model.Published{Port: 8080, Protocol: model.TCP}})
 	if err != nil || h.Instance(s.InstanceID).NodeUID != other.UID {
 		t.Errorf("it went to %v, %v", s, err)
 	}
@@ -241,15 +241,15 @@ func TestService_Ports(t *testing.T) {
 
 func TestService_WaitsWithItsInstance(t *testing.T) {
 	w := open(t, setup{})
-	size := muster.Nano
-	s, _, err := w.DeployService(ctx, muster.DeployServiceInput{
-		Type: &size, Queue: true, Name: "web", Command: []string{"x"}, Port: 80, Publish: &muster.Published{Protocol: muster.TCP},
+	size := model.Nano
+	s, _, err := w.DeployService(ctx, model.DeployServiceInput{
+		Type: &size, Queue: true, Name: "web", Command: []string{"x"}, Port: 80, Publish: &model.Published{Protocol: model.TCP},
 	})
-	if err != nil || s.Status != muster.ServicePending || s.Publish.Port != 0 {
+	if err != nil || s.Status != model.ServicePending || s.Publish.Port != 0 {
 		t.Fatalf("it is %+v, %v", s, err)
 	}
 	w.join(t, "n1", 4, 4096)
-	if s = w.Service(s.ID); s.Publish.Port != muster.DefaultPortFrom || w.Instance(s.InstanceID).Status != muster.Provisioning {
+	if s = w.Service(s.ID); s.Publish.Port != model.DefaultPortFrom || w.Instance(s.InstanceID).Status != model.Provisioning {
 		t.Errorf("placed, it is %+v", s)
 	}
 	checkLog(t, w)
@@ -257,22 +257,22 @@ func TestService_WaitsWithItsInstance(t *testing.T) {
 
 func TestService_HealthChangesOnce(t *testing.T) {
 	h := newHost(t, setup{})
-	s := h.deploy(t, func(in *muster.DeployServiceInput) {
-		in.Checks = []muster.Check{{Name: "up", Kind: muster.TCPCheck}}
+	s := h.deploy(t, func(in *model.DeployServiceInput) {
+		in.Checks = []model.Check{{Name: "up", Kind: model.TCPCheck}}
 	})
-	unknown := said(s, muster.ServiceRunning, muster.HealthUnknown)
-	unknown.Checks = []muster.CheckResult{{Name: "up", Status: muster.CheckUnknown}}
-	good := said(s, muster.ServiceRunning, muster.HealthOK)
-	good.Checks = []muster.CheckResult{{Name: "up", Status: muster.CheckOK, Output: "a"}}
-	h.tell(t, muster.Running, unknown)
-	wantService(t, h, s.ID, muster.ServiceRunning, muster.HealthUnknown)
-	h.tell(t, muster.Running, good)
-	wantService(t, h, s.ID, muster.ServiceRunning, muster.HealthOK)
+	unknown := said(s, model.ServiceRunning, model.HealthUnknown)
+	unknown.Checks = []model.CheckResult{{Name: "up", Status: model.CheckUnknown}}
+	good := said(s, model.ServiceRunning, model.HealthOK)
+	good.Checks = []model.CheckResult{{Name: "up", Status: model.CheckOK, Output: "a"}}
+	h.tell(t, model.Running, unknown)
+	wantService(t, h, s.ID, model.ServiceRunning, model.HealthUnknown)
+	h.tell(t, model.Running, good)
+	wantService(t, h, s.ID, model.ServiceRunning, model.HealthOK)
 	since := h.ServerInfo().Cursor
 	revision := h.ServerInfo().Revision
 	for _, output := range []string{"b", "c", "d"} {
-		good.Checks = []muster.CheckResult{{Name: "up", Status: muster.CheckOK, Output: output}}
-		h.tell(t, muster.Running, good)
+		good.Checks = []model.CheckResult{{Name: "up", Status: model.CheckOK, Output: output}}
+		h.tell(t, model.Running, good)
 	}
 	if now := h.ServerInfo().Revision; now != revision {
 		t.Errorf("outputs alone made %d changes", now-revision)
@@ -281,28 +281,28 @@ func TestService_HealthChangesOnce(t *testing.T) {
 		t.Errorf("the results are %+v", got)
 	}
 	// The process dies, is started again, and its check passes: one change of health each way.
-	dead := said(s, muster.ServiceRestarting, muster.HealthBad)
+	dead := said(s, model.ServiceRestarting, model.HealthBad)
 	dead.Restarts = 1
-	h.tell(t, muster.Running, dead)
-	back := said(s, muster.ServiceRunning, muster.HealthBad)
+	h.tell(t, model.Running, dead)
+	back := said(s, model.ServiceRunning, model.HealthBad)
 	back.Restarts = 1
-	h.tell(t, muster.Running, back)
+	h.tell(t, model.Running, back)
 	good.Restarts = 1
-	h.tell(t, muster.Running, good)
+	h.tell(t, model.Running, good)
 	follow, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	events, err := h.WatchHealth(follow, &muster.HealthFilter{ServiceID: &s.ID}, watch.Request{Since: &since})
+	events, err := h.WatchHealth(follow, &model.HealthFilter{ServiceID: &s.ID}, watch.Request{Since: &since})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var healths []muster.ServiceHealth
+	var healths []model.ServiceHealth
 	for e := range events {
-		if e.Type == muster.EventSynced {
+		if e.Type == model.EventSynced {
 			break
 		}
 		healths = append(healths, e.Service.Health)
 	}
-	if len(healths) != 2 || healths[0] != muster.HealthBad || healths[1] != muster.HealthOK {
+	if len(healths) != 2 || healths[0] != model.HealthBad || healths[1] != model.HealthOK {
 		t.Errorf("the changes of health were %v", healths)
 	}
 }
@@ -311,38 +311,38 @@ func TestService_Refuses(t *testing.T) {
 	h := newHost(t, setup{})
 	h.deploy(t, nil)
 	for name, c := range map[string]struct {
-		change func(*muster.DeployServiceInput)
-		code   muster.Code
+		change func(*model.DeployServiceInput)
+		code   model.Code
 		field  string
 	}{
-		"a name of 300 characters": {func(in *muster.DeployServiceInput) { in.Name = strings.Repeat("x", 300) }, muster.Invalid, "name"},
-		"the same name":            {func(in *muster.DeployServiceInput) { in.Port = 81 }, muster.AlreadyExists, ""},
-		"the same port":            {func(in *muster.DeployServiceInput) { in.Name = "b" }, muster.Conflict, "port"},
-		"no instance like it":      {func(in *muster.DeployServiceInput) { id := muster.InstanceID("i-99"); in.InstanceID = &id }, muster.NotFound, ""},
-		"nothing to run":           {func(in *muster.DeployServiceInput) { in.Command = nil }, muster.Invalid, "command"},
-		"env with a newline":       {func(in *muster.DeployServiceInput) { in.Env = muster.Map{"A\nB": "x"} }, muster.Invalid, "env"},
-		"env with a NUL":           {func(in *muster.DeployServiceInput) { in.Env = muster.Map{"A": "x\x00"} }, muster.Invalid, "env.A"},
-		"a check every 0.1 s": {func(in *muster.DeployServiceInput) {
-			in.Checks = []muster.Check{{Name: "c", Kind: muster.TCPCheck, Interval: time.Second / 10}}
-		}, muster.Invalid, "checks.interval"},
-		"two checks of a name": {func(in *muster.DeployServiceInput) {
-			in.Checks = []muster.Check{{Name: "c", Kind: muster.TTLCheck}, {Name: "c", Kind: muster.TTLCheck}}
-		}, muster.Invalid, "checks.name"},
-		"a URL with a password": {func(in *muster.DeployServiceInput) { in.DeployURL = "https://u:p@example.org/x" }, muster.Invalid, "deployUrl"},
-		"a URL of ftp":          {func(in *muster.DeployServiceInput) { in.DeployURL = "ftp://example.org/x" }, muster.Invalid, "deployUrl"},
-		"publishing nothing": {func(in *muster.DeployServiceInput) {
-			in.Port, in.Publish = 0, &muster.Published{Protocol: muster.TCP}
-		}, muster.Invalid, "publish"},
-		"an entry with a bad cluster": {func(in *muster.DeployServiceInput) {
-			in.RegisterWhenStable = []muster.RegistrationSpec{{Cluster: "1x", Protocol: "http"}}
-		}, muster.Invalid, "registerWhenStable.cluster"},
+		"a name of 300 characters": {func(in *model.DeployServiceInput) { in.Name = strings.Repeat("x", 300) }, model.Invalid, "name"},
+		"the same name":            {func(in *model.DeployServiceInput) { in.Port = 81 }, model.AlreadyExists, ""},
+		"the same port":            {func(in *model.DeployServiceInput) { in.Name = "b" }, model.Conflict, "port"},
+		"no instance like it":      {func(in *model.DeployServiceInput) { id := model.InstanceID("i-99"); in.InstanceID = &id }, model.NotFound, ""},
+		"nothing to run":           {func(in *model.DeployServiceInput) { in.Command = nil }, model.Invalid, "command"},
+		"env with a newline":       {func(in *model.DeployServiceInput) { in.Env = model.Map{"A\nB": "x"} }, model.Invalid, "env"},
+		"env with a NUL":           {func(in *model.DeployServiceInput) { in.Env = model.Map{"A": "x\x00"} }, model.Invalid, "env.A"},
+		"a check every 0.1 s": {func(in *model.DeployServiceInput) {
+			in.Checks = []model.Check{{Name: "c", Kind: model.TCPCheck, Interval: time.Second / 10}}
+		}, model.Invalid, "checks.interval"},
+		"two checks of a name": {func(in *model.DeployServiceInput) {
+			in.Checks = []model.Check{{Name: "c", Kind: model.TTLCheck}, {Name: "c", Kind: model.TTLCheck}}
+		}, model.Invalid, "checks.name"},
+		"a URL with a password": {func(in *model.DeployServiceInput) { in.DeployURL = "https://u:p@example.org/x" }, model.Invalid, "deployUrl"},
+		"a URL of ftp":          {func(in *model.DeployServiceInput) { in.DeployURL = "ftp://example.org/x" }, model.Invalid, "deployUrl"},
+		"publishing nothing": {func(in *model.DeployServiceInput) {
+			in.Port, in.Publish = 0, &model.Published{Protocol: model.TCP}
+		}, model.Invalid, "publish"},
+		"an entry with a bad cluster": {func(in *model.DeployServiceInput) {
+			in.RegisterWhenStable = []model.RegistrationSpec{{Cluster: "1x", Protocol: "http"}}
+		}, model.Invalid, "registerWhenStable.cluster"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := web(h.instance.ID)
 			c.change(&in)
 			_, _, err := h.DeployService(ctx, in)
 			wantCode(t, err, c.code)
-			if e, ok := err.(*muster.Error); c.field != "" && (!ok || e.Field != c.field) {
+			if e, ok := err.(*model.Error); c.field != "" && (!ok || e.Field != c.field) {
 				t.Errorf("the field is %+v, want %s", err, c.field)
 			}
 		})
@@ -353,18 +353,18 @@ func TestService_Refuses(t *testing.T) {
 func TestService_IsWhatItsInstanceLeavesIt(t *testing.T) {
 	h := newHost(t, setup{})
 	s := h.deploy(t, nil)
-	h.tell(t, muster.Running, said(s, muster.ServicePending, muster.HealthBad))
-	wantService(t, h, s.ID, muster.ServiceDeploying, muster.HealthUnknown)
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
-	wantService(t, h, s.ID, muster.ServiceRunning, muster.HealthOK)
+	h.tell(t, model.Running, said(s, model.ServicePending, model.HealthBad))
+	wantService(t, h, s.ID, model.ServiceDeploying, model.HealthUnknown)
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
+	wantService(t, h, s.ID, model.ServiceRunning, model.HealthOK)
 	if _, _, err := h.StopInstance(ctx, h.instance.ID); err != nil {
 		t.Fatal(err)
 	}
-	before := wantService(t, h, s.ID, muster.ServicePending, muster.HealthBad)
-	h.tell(t, muster.Running, said(s, muster.ServiceRunning, muster.HealthOK))
-	h.tell(t, muster.Stopped, said(s, muster.ServiceRunning, muster.HealthOK))
-	h.tell(t, muster.Stopped, said(s, muster.ServicePending, muster.HealthBad))
-	if after := wantService(t, h, s.ID, muster.ServicePending, muster.HealthBad); after.Revision != before.Revision {
+	before := wantService(t, h, s.ID, model.ServicePending, model.HealthBad)
+	h.tell(t, model.Running, said(s, model.ServiceRunning, model.HealthOK))
+	h.tell(t, model.Stopped, said(s, model.ServiceRunning, model.HealthOK))
+	h.tell(t, model.Stopped, said(s, model.ServicePending, model.HealthBad))
+	if after := wantService(t, h, s.ID, model.ServicePending, model.HealthBad); after.Revision != before.Revision {
 		t.Errorf("it has changed: %+v, before %+v", after, before)
 	}
 	checkLog(t, h.world)
@@ -376,12 +376,12 @@ func TestService_GoesWithoutItsMachine(t *testing.T) {
 	s := h.deploy(t, nil)
 	h.sequence++
 	h.report(t, h.node, h.sequence, nil)
-	wantStatus(t, h.world, h.instance.ID, muster.Failed)
+	wantStatus(t, h.world, h.instance.ID, model.Failed)
 	if _, _, err := h.RemoveService(ctx, s.ID); err != nil {
 		t.Fatal(err)
 	}
-	wantService(t, h, s.ID, muster.ServiceRemoving, muster.HealthUnknown)
+	wantService(t, h, s.ID, model.ServiceRemoving, model.HealthUnknown)
 	h.sequence++
 	h.report(t, h.node, h.sequence, nil)
-	wantService(t, h, s.ID, muster.ServiceRemoved, muster.HealthUnknown)
+	wantService(t, h, s.ID, model.ServiceRemoved, model.HealthUnknown)
 }

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -31,7 +31,7 @@ type signIns struct {
 }
 
 type signIn struct {
-	by      muster.Principal
+	by      model.Principal
 	expires time.Time
 }
 
@@ -39,12 +39,12 @@ type signIn struct {
 // unused codes.
 func (r *Registry) CreateSignIn(ctx context.Context, ttl time.Duration) (code string, expires time.Time, err error) {
 	if ttl <= 0 || ttl > maxSignInTTL {
-		return "", expires, muster.InvalidField("ttl", "%s is not between 1s and %s", ttl, maxSignInTTL)
+		return "", expires, model.InvalidField("ttl", "%s is not between 1s and %s", ttl, maxSignInTTL)
 	}
 	secret, now := auth.NewSecret(), r.opts.Now()
 	expires = state.Stamp(now).Add(ttl)
 	hash := auth.Hash(secret)
-	if err := r.signIns.add(hash, signIn{muster.PrincipalOf(ctx), expires}, now); err != nil {
+	if err := r.signIns.add(hash, signIn{model.PrincipalOf(ctx), expires}, now); err != nil {
 		return "", expires, err
 	}
 	// The empty mutation writes the audit entry.
@@ -65,7 +65,7 @@ func (c *signIns) add(hash string, s signIn, now time.Time) error {
 		}
 	}
 	if len(c.waiting) >= maxSignIns {
-		e := muster.Errorf(muster.Limit,
+		e := model.Errorf(model.Limit,
 			"%d sign-in codes are unused, which is the limit: use one, or wait until some have expired", maxSignIns)
 		e.Details = map[string]any{"limit": "signIns"}
 		return e
@@ -89,7 +89,7 @@ func (c *signIns) take(hash string) (signIn, bool) {
 // RedeemSignIn exchanges a code for the text of an access key. The key is valid for 12 hours, but not longer than the
 // key that created the code. UNAUTHENTICATED: the code is invalid, used or expired.
 func (r *Registry) RedeemSignIn(ctx context.Context, code, addr string) (string, error) {
-	ended := muster.Errorf(muster.Unauthenticated,
+	ended := model.Errorf(model.Unauthenticated,
 		"this link was already used or has expired: create a new one with muster console or muster playground")
 	presented, err := auth.ParseKey(code)
 	if err != nil {
@@ -102,13 +102,13 @@ func (r *Registry) RedeemSignIn(ctx context.Context, code, addr string) (string,
 	secret := auth.NewSecret()
 	by := s.by
 	by.Addr, by.Action = addr, "signIn"
-	var k *muster.AccessKey
-	_, err = r.mutate(muster.WithPrincipal(ctx, by), func(v View, w *Writes) error {
+	var k *model.AccessKey
+	_, err = r.mutate(model.WithPrincipal(ctx, by), func(v View, w *Writes) error {
 		if !r.admitted(v, by) { // revoked since, perhaps in the same batch
 			return ended
 		}
 		if n := r.sessions(v, sessionParent(v, by)); n >= maxSessions {
-			e := muster.Errorf(muster.Limit,
+			e := model.Errorf(model.Limit,
 				"%s has %d sessions, which is the limit: sign out in some browsers, or wait until some have expired",
 				by.Name, n)
 			e.Details = map[string]any{"limit": "sessions"}
@@ -130,26 +130,26 @@ func (r *Registry) RedeemSignIn(ctx context.Context, code, addr string) (string,
 
 // sessionParent returns the key with which a session ends. A session that was created in another session gets that
 // one's parent.
-func sessionParent(v View, by muster.Principal) muster.KeyID {
+func sessionParent(v View, by model.Principal) model.KeyID {
 	if k := v.Key(by.Key); k != nil && k.Parent != "" {
 		return k.Parent
 	}
-	return muster.KeyID(by.Identity())
+	return model.KeyID(by.Identity())
 }
 
 // sessions returns the number of active sessions of a key.
-func (r *Registry) sessions(v View, parent muster.KeyID) int {
+func (r *Registry) sessions(v View, parent model.KeyID) int {
 	now := r.opts.Now()
 	return count(state.Where(v.Keys(),
-		func(k *muster.AccessKey) bool { return k.Parent == parent && k.StatusAt(now) == muster.KeyActive }))
+		func(k *model.AccessKey) bool { return k.Parent == parent && k.StatusAt(now) == model.KeyActive }))
 }
 
 // SignOut revokes the session that the caller presents. CONFLICT: the caller presents an access key, which others may
 // use, too.
 func (r *Registry) SignOut(ctx context.Context) error {
-	_, _, err := r.changeKey(ctx, muster.PrincipalOf(ctx).Key, func(_ View, w *Writes, k *muster.AccessKey) (*muster.AccessKey, error) {
+	_, _, err := r.changeKey(ctx, model.PrincipalOf(ctx).Key, func(_ View, w *Writes, k *model.AccessKey) (*model.AccessKey, error) {
 		if k.Parent == "" {
-			return nil, muster.Errorf(muster.Conflict, "the key %s (%s) is not a browser session and stays valid: delete your copy of it, or ask an ADMIN to revoke it", k.ID, k.Name)
+			return nil, model.Errorf(model.Conflict, "the key %s (%s) is not a browser session and stays valid: delete your copy of it, or ask an ADMIN to revoke it", k.ID, k.Name)
 		}
 		return r.revoke(w, k, "signed out"), nil
 	})
@@ -157,10 +157,10 @@ func (r *Registry) SignOut(ctx context.Context) error {
 }
 
 // endSessions revokes the active sessions of a key.
-func (r *Registry) endSessions(v View, w *Writes, parent muster.KeyID, reason string) {
+func (r *Registry) endSessions(v View, w *Writes, parent model.KeyID, reason string) {
 	now := r.opts.Now()
 	for k := range v.Keys() {
-		if k.Parent == parent && k.StatusAt(now) == muster.KeyActive {
+		if k.Parent == parent && k.StatusAt(now) == model.KeyActive {
 			r.revoke(w, k, reason)
 		}
 	}

@@ -6,14 +6,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
 // key makes an access key and returns it with a context of its holder.
-func (w *world) key(t *testing.T, name string, role muster.Role) (*muster.AccessKey, context.Context) {
+func (w *world) key(t *testing.T, name string, role model.Role) (*model.AccessKey, context.Context) {
 	t.Helper()
-	k, text, _, err := w.CreateAccessKey(ctx, muster.CreateAccessKeyInput{Name: name, Role: role})
+	k, text, _, err := w.CreateAccessKey(ctx, model.CreateAccessKeyInput{Name: name, Role: role})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func (w *world) holder(t *testing.T, text string) context.Context {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return muster.WithPrincipal(context.Background(), p)
+	return model.WithPrincipal(context.Background(), p)
 }
 
 // session signs a browser in as the holder.
@@ -46,24 +46,24 @@ func TestSession_EndsWithTheKeyThatItWasSignedInWith(t *testing.T) {
 	overlap := time.Hour
 	for _, test := range []struct {
 		name string
-		end  func(w *world, k *muster.AccessKey) error
+		end  func(w *world, k *model.AccessKey) error
 		good bool
 	}{
-		{"revoked", func(w *world, k *muster.AccessKey) error { _, _, err := w.RevokeAccessKey(ctx, k.ID); return err }, false},
-		{"rotated", func(w *world, k *muster.AccessKey) error { _, _, _, err := w.RotateAccessKey(ctx, k.ID, 0); return err }, false},
-		{"rotated with an overlap", func(w *world, k *muster.AccessKey) error {
+		{"revoked", func(w *world, k *model.AccessKey) error { _, _, err := w.RevokeAccessKey(ctx, k.ID); return err }, false},
+		{"rotated", func(w *world, k *model.AccessKey) error { _, _, _, err := w.RotateAccessKey(ctx, k.ID, 0); return err }, false},
+		{"rotated with an overlap", func(w *world, k *model.AccessKey) error {
 			_, _, _, err := w.RotateAccessKey(ctx, k.ID, overlap)
 			return err
 		}, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			w := open(t, setup{})
-			k, holder := w.key(t, "carol", muster.Operator)
+			k, holder := w.key(t, "carol", model.Operator)
 			text, session := w.session(t, holder)
 			within, _ := w.session(t, session)
-			_, other := w.key(t, "dave", muster.Operator)
+			_, other := w.key(t, "dave", model.Operator)
 			unconcerned, _ := w.session(t, other)
-			if got := w.View().Key(muster.PrincipalOf(session).Key); got.Parent != k.ID || got.CreatedBy != "carol" {
+			if got := w.View().Key(model.PrincipalOf(session).Key); got.Parent != k.ID || got.CreatedBy != "carol" {
 				t.Fatalf("the session is %+v", got)
 			}
 			if err := test.end(w, k); err != nil {
@@ -83,7 +83,7 @@ func TestSession_EndsWithTheKeyThatItWasSignedInWith(t *testing.T) {
 
 func TestSession_CodeIsGoodForNothingOnceItsKeyIsRevoked(t *testing.T) {
 	w := open(t, setup{})
-	k, holder := w.key(t, "carol", muster.Viewer)
+	k, holder := w.key(t, "carol", model.Viewer)
 	code, _, err := w.CreateSignIn(holder, time.Minute)
 	if err != nil {
 		t.Fatal(err)
@@ -92,13 +92,13 @@ func TestSession_CodeIsGoodForNothingOnceItsKeyIsRevoked(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = w.RedeemSignIn(context.Background(), code, "")
-	wantCode(t, err, muster.Unauthenticated)
+	wantCode(t, err, model.Unauthenticated)
 }
 
 func TestSession_ThereAreOnlySoMany(t *testing.T) {
 	bubbleWith(t, forDays(registry.Options{}), func(t *testing.T, w *world, _ *ledger) {
-		_, holder := w.key(t, "carol", muster.Viewer)
-		_, other := w.key(t, "dave", muster.Viewer)
+		_, holder := w.key(t, "carol", model.Viewer)
+		_, other := w.key(t, "dave", model.Viewer)
 		const most = 100
 		for range most {
 			w.session(t, holder)
@@ -108,13 +108,13 @@ func TestSession_ThereAreOnlySoMany(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = w.RedeemSignIn(context.Background(), code, "")
-		wantCode(t, err, muster.Limit)
+		wantCode(t, err, model.Limit)
 		w.session(t, other)
 		time.Sleep(13 * time.Hour)
 		w.session(t, holder)
 		time.Sleep(37 * time.Hour) // they are not kept for as long as the audit
 		synctest.Wait()
-		c, err := w.AccessKeys(muster.PageInput{})
+		c, err := w.AccessKeys(model.PageInput{})
 		if err != nil || c.TotalCount() != 2 {
 			t.Errorf("%d keys are listed, %v", c.TotalCount(), err)
 		}
@@ -123,7 +123,7 @@ func TestSession_ThereAreOnlySoMany(t *testing.T) {
 
 func TestSignIn_CodesThatWaitAreBounded(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world, _ *ledger) {
-		_, holder := w.key(t, "carol", muster.Viewer)
+		_, holder := w.key(t, "carol", model.Viewer)
 		const most = 256
 		for range most {
 			if _, _, err := w.CreateSignIn(holder, time.Minute); err != nil {
@@ -131,7 +131,7 @@ func TestSignIn_CodesThatWaitAreBounded(t *testing.T) {
 			}
 		}
 		_, _, err := w.CreateSignIn(holder, time.Minute)
-		wantCode(t, err, muster.Limit)
+		wantCode(t, err, model.Limit)
 		time.Sleep(time.Minute)
 		code, expires, err := w.CreateSignIn(holder, time.Minute)
 		if err != nil || !expires.Equal(time.Now().Add(time.Minute)) {
@@ -139,30 +139,30 @@ func TestSignIn_CodesThatWaitAreBounded(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		_, err = w.RedeemSignIn(context.Background(), code, "") // too late
-		wantCode(t, err, muster.Unauthenticated)
+		wantCode(t, err, model.Unauthenticated)
 		for _, ttl := range []time.Duration{0, -1, 2 * time.Hour} {
 			_, _, err := w.CreateSignIn(holder, ttl)
-			wantCode(t, err, muster.Invalid)
+			wantCode(t, err, model.Invalid)
 		}
 	})
 }
 
 func TestSignOut_EndsASessionAlone(t *testing.T) {
 	w := open(t, setup{})
-	key, holder := w.key(t, "carol", muster.Viewer)
-	wantCode(t, w.SignOut(holder), muster.Conflict)
+	key, holder := w.key(t, "carol", model.Viewer)
+	wantCode(t, w.SignOut(holder), model.Conflict)
 	text, session := w.session(t, holder)
 	other, _ := w.session(t, holder)
 	if err := w.SignOut(session); err != nil {
 		t.Fatal(err)
 	}
-	wantCode(t, w.SignOut(session), muster.Unauthenticated)
+	wantCode(t, w.SignOut(session), model.Unauthenticated)
 	_, err := w.Authenticate(text, "")
-	wantCode(t, err, muster.Unauthenticated)
+	wantCode(t, err, model.Unauthenticated)
 	if _, err := w.Authenticate(other, ""); err != nil {
 		t.Errorf("the other session of the key: %v", err)
 	}
-	if !w.Admitted(muster.PrincipalOf(holder)) {
+	if !w.Admitted(model.PrincipalOf(holder)) {
 		t.Errorf("the key %s was revoked too", key.ID)
 	}
 }

@@ -6,15 +6,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // SilenceKeeper is a Store that persists how long nodes have been silent, for the next start of the server.
 type SilenceKeeper interface {
-	SaveSilence(at time.Time, nodes map[muster.NodeUID]time.Duration) error
+	SaveSilence(at time.Time, nodes map[model.NodeUID]time.Duration) error
 	// EndSilence deletes nodes from the saved data after a heartbeat.
-	EndSilence(nodes []muster.NodeUID) error
-	Silence() (at time.Time, nodes map[muster.NodeUID]time.Duration)
+	EndSilence(nodes []model.NodeUID) error
+	Silence() (at time.Time, nodes map[model.NodeUID]time.Duration)
 }
 
 // savedSilence is the data that the store has for the next start. ended exists because a server that is killed between
@@ -22,15 +22,15 @@ type SilenceKeeper interface {
 type savedSilence struct {
 	writing sync.Mutex // held while writing, to keep the writes in order; locked before mu
 	mu      sync.Mutex
-	nodes   map[muster.NodeUID]time.Duration
-	ended   []muster.NodeUID // nodes with a heartbeat that the store does not know yet
+	nodes   map[model.NodeUID]time.Duration
+	ended   []model.NodeUID // nodes with a heartbeat that the store does not know yet
 	wake    chan struct{}
 	// before is when the previous server process saved last; zero: long ago, or unknown.
 	before time.Time
 }
 
 // end records a heartbeat. It does not wait for the disk.
-func (s *savedSilence) end(uid muster.NodeUID) {
+func (s *savedSilence) end(uid model.NodeUID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, saved := s.nodes[uid]; !saved {
@@ -104,7 +104,7 @@ func (r *Registry) untilHeard() time.Duration {
 }
 
 // whySilent returns the status reason for a HEALTHY node that is being forgotten.
-func (r *Registry) whySilent(uid muster.NodeUID) string {
+func (r *Registry) whySilent(uid model.NodeUID) string {
 	if r.beats.seen(uid).IsZero() {
 		return "it has sent no heartbeat since the server started"
 	}
@@ -168,10 +168,10 @@ func (r *Registry) saveSilence(s *survey) {
 }
 
 // observeSilence returns how long nodes have been silent, and whether the store must be updated.
-func (r *Registry) observeSilence(s *survey) (silent map[muster.NodeUID]time.Duration, changed bool) {
+func (r *Registry) observeSilence(s *survey) (silent map[model.NodeUID]time.Duration, changed bool) {
 	r.silent.mu.Lock()
 	defer r.silent.mu.Unlock()
-	silent = map[muster.NodeUID]time.Duration{}
+	silent = map[model.NodeUID]time.Duration{}
 	late := r.opts.Liveness.Interval * 5 / 4 // a live node has missed a heartbeat then
 	enough := r.heardAfter(s.believed.Sub(r.silent.before))
 	for n := range s.view.LiveNodes() {

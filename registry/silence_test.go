@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestLiveness_RestartsDoNotHideADeadNode: each run of the server is shorter than the start-up grace. Living nodes
@@ -32,7 +32,7 @@ func TestLiveness_RestartsDoNotHideADeadNode(t *testing.T) {
 func restartsAndADeadNode(t *testing.T, dir string, away, lasts time.Duration, within int) {
 	w := open(t, setup{dir: dir})
 	w.join(t, "dead", 2, 1024)
-	alive := []*muster.Node{w.join(t, "a", 2, 1024), w.join(t, "b", 2, 1024)}
+	alive := []*model.Node{w.join(t, "a", 2, 1024), w.join(t, "b", 2, 1024)}
 	noticed := 0
 	for run := 1; run <= 60; run++ {
 		w.stop()
@@ -43,7 +43,7 @@ func restartsAndADeadNode(t *testing.T, dir string, away, lasts time.Duration, w
 		time.Sleep(lasts - lasts/2)
 		synctest.Wait()
 		for _, n := range alive {
-			if got := w.Node(string(n.ID)); got == nil || got.Status != muster.Healthy {
+			if got := w.Node(string(n.ID)); got == nil || got.Status != model.Healthy {
 				t.Fatalf("in run %d the living node %s is %+v", run, n.ID, got)
 			}
 		}
@@ -52,9 +52,9 @@ func restartsAndADeadNode(t *testing.T, dir string, away, lasts time.Duration, w
 			t.Fatalf("in run %d the dead node was pruned, without the time to beat", run)
 		}
 		switch {
-		case got.Status == muster.Unhealthy && noticed == 0:
+		case got.Status == model.Unhealthy && noticed == 0:
 			noticed = run
-		case got.Status != muster.Unhealthy && noticed > 0:
+		case got.Status != model.Unhealthy && noticed > 0:
 			t.Fatalf("in run %d the dead node is %s again", run, got.Status)
 		}
 	}
@@ -77,7 +77,7 @@ func TestLiveness_AnAbsentServerExpiresNobody(t *testing.T) {
 		w = open(t, setup{dir: dir})
 		time.Sleep(9 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got.Status != muster.Healthy {
+		if got := w.Node("n1"); got.Status != model.Healthy {
 			t.Errorf("9 s after the server returned, the node is %s: %s", got.Status, got.StatusReason)
 		}
 		w.beat(t, n)
@@ -106,7 +106,7 @@ func TestLiveness_ABeatRightBeforeAKillCounts(t *testing.T) {
 		w = open(t, setup{dir: dir})
 		time.Sleep(20 * time.Second)
 		synctest.Wait()
-		if got := w.Node("n1"); got.Status != muster.Healthy {
+		if got := w.Node("n1"); got.Status != model.Healthy {
 			t.Errorf("20 s after it was heard, the node is %s: %s", got.Status, got.StatusReason)
 		}
 		w.stop()

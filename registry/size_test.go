@@ -4,22 +4,22 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestLaunch_TakesLimitsBesideOrInsteadOfAType(t *testing.T) {
 	for name, c := range map[string]struct {
-		preset              muster.InstanceType
+		preset              model.InstanceType
 		cpu, memory         int
-		want                muster.InstanceType
+		want                model.InstanceType
 		wantCPU, wantMemory int
 	}{
-		"a type":                  {muster.Small, 0, 0, muster.Small, 100, 512},
-		"the limits of a type":    {"", 50, 256, muster.Micro, 50, 256},
-		"just more CPU":           {"", 51, 256, muster.Small, 51, 256},
-		"the least":               {"", 5, 32, muster.Nano, 5, 32},
-		"the whole node":          {"", 800, 4096, muster.Large, 800, 4096},
-		"a type with more memory": {muster.Nano, 0, 1024, muster.Medium, 25, 1024},
+		"a type":                  {model.Small, 0, 0, model.Small, 100, 512},
+		"the limits of a type":    {"", 50, 256, model.Micro, 50, 256},
+		"just more CPU":           {"", 51, 256, model.Small, 51, 256},
+		"the least":               {"", 5, 32, model.Nano, 5, 32},
+		"the whole node":          {"", 800, 4096, model.Large, 800, 4096},
+		"a type with more memory": {model.Nano, 0, 1024, model.Medium, 25, 1024},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := open(t, setup{})
@@ -56,13 +56,13 @@ func TestLaunch_RefusesImpossibleLimits(t *testing.T) {
 func TestDeploy_GivesItsInstanceLimitsVolumesAndLabels(t *testing.T) {
 	w := open(t, setup{})
 	node := nodeInput("n1", 4, 4096)
-	node.DiskLimits, node.Features = true, muster.Features()
+	node.DiskLimits, node.Features = true, model.Features()
 	_, err := w.RegisterNode(ctx, node)
 	wantCode(t, err, "")
-	in := muster.DeployServiceInput{
+	in := model.DeployServiceInput{
 		Name: "shop", Command: []string{"shop"}, RequestID: "once",
 		CPULimit: 150, MemLimitMB: 3072, DiskLimitMB: 100,
-		Volumes: []muster.VolumeMount{{Name: "shop", Path: "/data"}}, Labels: muster.Map{"team": "a"},
+		Volumes: []model.VolumeMount{{Name: "shop", Path: "/data"}}, Labels: model.Map{"team": "a"},
 	}
 	s, _, err := w.DeployService(ctx, in)
 	wantCode(t, err, "")
@@ -76,7 +76,7 @@ func TestDeploy_GivesItsInstanceLimitsVolumesAndLabels(t *testing.T) {
 	}
 	in.MemLimitMB++
 	_, _, err = w.DeployService(ctx, in)
-	wantCode(t, err, muster.Conflict)
+	wantCode(t, err, model.Conflict)
 	in.InstanceID, in.RequestID = &i.ID, ""
 	_, _, err = w.DeployService(ctx, in)
 	wantText(t, err, "are for a new instance")

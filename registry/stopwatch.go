@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // stopwatches measure how long ago this server first saw the events on which apps wait. They use the monotonic clock,
@@ -12,7 +12,7 @@ import (
 // begin again, because it has not seen what happened meanwhile.
 type stopwatches struct {
 	mu    sync.Mutex
-	ofApp map[muster.AppID]map[event]time.Time
+	ofApp map[model.AppID]map[event]time.Time
 }
 
 // event identifies something that happened to an object, by its time in the state.
@@ -28,13 +28,13 @@ type laps struct {
 }
 
 // read calls observe, and discards the stopwatches of the app that it has not asked for.
-func (s *stopwatches) read(id muster.AppID, observe func(*laps)) {
+func (s *stopwatches) read(id model.AppID, observe func(*laps)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := &laps{before: s.ofApp[id], now: map[event]time.Time{}}
 	observe(l)
 	if s.ofApp == nil {
-		s.ofApp = map[muster.AppID]map[event]time.Time{}
+		s.ofApp = map[model.AppID]map[event]time.Time{}
 	}
 	if s.ofApp[id] = l.now; len(l.now) == 0 {
 		delete(s.ofApp, id)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -25,9 +25,9 @@ func parsePlace(after *string) (place, error) {
 
 // Timeline returns a page of changes and audit entries together, newest first. Only an ADMIN gets audit entries.
 func (r *Registry) Timeline(
-	ctx context.Context, filter *muster.TimelineFilter, page muster.PageInput,
-) (*muster.TimelineConnection, error) {
-	var f muster.TimelineFilter
+	ctx context.Context, filter *model.TimelineFilter, page model.PageInput,
+) (*model.TimelineConnection, error) {
+	var f model.TimelineFilter
 	if filter != nil {
 		f = *filter
 	}
@@ -43,17 +43,17 @@ func (r *Registry) Timeline(
 	if err != nil {
 		return nil, err
 	}
-	c := &muster.TimelineConnection{Edges: []*muster.TimelineEdge{}}
-	c.PageInfo = &muster.PageInfo{HasPreviousPage: page.After != nil, HasNextPage: len(changes)+len(audit) > limit}
+	c := &model.TimelineConnection{Edges: []*model.TimelineEdge{}}
+	c.PageInfo = &model.PageInfo{HasPreviousPage: page.After != nil, HasNextPage: len(changes)+len(audit) > limit}
 	for len(c.Edges) < limit && len(changes)+len(audit) > 0 {
-		var e muster.TimelineEntry
+		var e model.TimelineEntry
 		if len(audit) == 0 || len(changes) > 0 && !changes[0].At.Before(audit[0].At) {
 			e.At, e.Change, at.revision, changes = changes[0].At, changes[0], changes[0].Revision, changes[1:]
 		} else {
 			e.At, e.Audit, at.audit, audit = audit[0].At, audit[0], audit[0].ID, audit[1:]
 		}
 		key := fmt.Sprintf("%s%d:%d", timelineEdge, at.revision, at.audit)
-		c.Edges = append(c.Edges, &muster.TimelineEdge{Cursor: edge(key), Node: &e})
+		c.Edges = append(c.Edges, &model.TimelineEdge{Cursor: edge(key), Node: &e})
 	}
 	if n := len(c.Edges); n > 0 {
 		c.PageInfo.StartCursor, c.PageInfo.EndCursor = &c.Edges[0].Cursor, &c.Edges[n-1].Cursor
@@ -63,11 +63,11 @@ func (r *Registry) Timeline(
 
 // timelineParts reads up to want changes and as many audit entries.
 func (r *Registry) timelineParts(
-	ctx context.Context, f muster.TimelineFilter, at place, want int,
-) (changes []*muster.Change, audit []*muster.AuditEntry, err error) {
+	ctx context.Context, f model.TimelineFilter, at place, want int,
+) (changes []*model.Change, audit []*model.AuditEntry, err error) {
 	archive, err := r.archive()
 	if err == nil && f.Text != nil {
-		err = muster.CheckText("filter.text", *f.Text, muster.MaxReasonBytes)
+		err = model.CheckText("filter.text", *f.Text, model.MaxReasonBytes)
 	}
 	var targets []string
 	if err == nil && f.ObjectID != nil {
@@ -81,7 +81,7 @@ func (r *Registry) timelineParts(
 			return nil, nil, err
 		}
 	}
-	if (f.Audit == nil || *f.Audit) && len(f.Kinds) == 0 && muster.PrincipalOf(ctx).Check(muster.ForAdmin) == nil {
+	if (f.Audit == nil || *f.Audit) && len(f.Kinds) == 0 && model.PrincipalOf(ctx).Check(model.ForAdmin) == nil {
 		r.flushRefusals(ctx)
 		audit, err = archive.AuditMatching(ctx, f, targets, at.audit, want)
 	}
@@ -89,14 +89,14 @@ func (r *Registry) timelineParts(
 }
 
 // resolveObject replaces the name in a filter by the id in the change log. It returns the names in the audit.
-func (r *Registry) resolveObject(ctx context.Context, f *muster.TimelineFilter) (targets []string, err error) {
+func (r *Registry) resolveObject(ctx context.Context, f *model.TimelineFilter) (targets []string, err error) {
 	given, v := *f.ObjectID, r.Seen(ctx).view()
-	if err := muster.CheckID("filter.objectId", given); err != nil {
+	if err := model.CheckID("filter.objectId", given); err != nil {
 		return nil, err
 	}
 	id, err := loggedID(v, given)
 	f.ObjectID, targets = &id, []string{given, id}
-	if a := v.App(muster.AppID(id)); a != nil {
+	if a := v.App(model.AppID(id)); a != nil {
 		targets = append(targets, pathOf(a))
 	}
 	return targets, err
@@ -104,8 +104,8 @@ func (r *Registry) resolveObject(ctx context.Context, f *muster.TimelineFilter) 
 
 // seenBefore reads the log backwards until it has the wanted number of changes that the caller may see.
 func (r *Registry) seenBefore(
-	ctx context.Context, archive Archive, f muster.TimelineFilter, before int64, want int,
-) (seen []*muster.Change, err error) {
+	ctx context.Context, archive Archive, f model.TimelineFilter, before int64, want int,
+) (seen []*model.Change, err error) {
 	v, scope, block := r.View(), state.ScopeOf(ctx), want
 	if !scope.All() {
 		block = max(want, seenBlock)

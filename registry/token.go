@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -16,28 +16,28 @@ import (
 type Certificates interface {
 	// Issue signs a node's certificate request for its uid. It returns the certificate and the authorities to verify
 	// servers with, as PEM.
-	Issue(csr string, node muster.NodeUID) (certificate, ca string, err error)
+	Issue(csr string, node model.NodeUID) (certificate, ca string, err error)
 	// Pin returns the pin of the authority for join tokens.
 	Pin() auth.Pin
 	// Authorities returns the trusted authorities, newest first.
-	Authorities() []*muster.CertificateAuthority
+	Authorities() []*model.CertificateAuthority
 	// Rotate replaces the issuing authority. CONFLICT: a pin is given and the authority has another one.
 	Rotate(pin string) error
 }
 
 // JoinTokens returns the join tokens that have not expired, in order of their number.
-func (r *Registry) JoinTokens() []*muster.JoinToken {
+func (r *Registry) JoinTokens() []*model.JoinToken {
 	now := r.opts.Now()
 	tokens := slices.Collect(state.Where(r.View().Tokens(),
-		func(t *muster.JoinToken) bool { return now.Before(t.ExpiresAt) }))
+		func(t *model.JoinToken) bool { return now.Before(t.ExpiresAt) }))
 	if tokens == nil {
-		tokens = []*muster.JoinToken{}
+		tokens = []*model.JoinToken{}
 	}
 	return tokens
 }
 
 // CreateJoinToken creates a join token and returns it with its text, which is not stored and cannot be read again.
-func (r *Registry) CreateJoinToken(ctx context.Context, in muster.CreateJoinTokenInput) (t *muster.JoinToken, text string, revision int64, err error) {
+func (r *Registry) CreateJoinToken(ctx context.Context, in model.CreateJoinTokenInput) (t *model.JoinToken, text string, revision int64, err error) {
 	if err := in.Validate(); err != nil {
 		return nil, "", 0, err
 	}
@@ -47,11 +47,11 @@ func (r *Registry) CreateJoinToken(ctx context.Context, in muster.CreateJoinToke
 	secret := auth.NewSecret()
 	now := state.Stamp(r.opts.Now())
 	revision, err = r.mutate(ctx, func(v View, w *Writes) error {
-		t = &muster.JoinToken{
-			ID: muster.TokenIDOf(v.Meta().Sequences[muster.TokenSequence] + 1), Hash: auth.Hash(secret), Role: in.Role,
+		t = &model.JoinToken{
+			ID: model.TokenIDOf(v.Meta().Sequences[model.TokenSequence] + 1), Hash: auth.Hash(secret), Role: in.Role,
 			Server: in.Server,
-			Labels: orEmpty(in.Labels), Uses: 1, Used: []muster.TokenUse{}, CreatedAt: now,
-			CreatedBy: muster.PrincipalOf(ctx).Name, ExpiresAt: now.Add(muster.DefaultTokenTTL),
+			Labels: orEmpty(in.Labels), Uses: 1, Used: []model.TokenUse{}, CreatedAt: now,
+			CreatedBy: model.PrincipalOf(ctx).Name, ExpiresAt: now.Add(model.DefaultTokenTTL),
 		}
 		if in.Uses != nil {
 			t.Uses = *in.Uses
@@ -73,14 +73,14 @@ func (r *Registry) CreateJoinToken(ctx context.Context, in muster.CreateJoinToke
 }
 
 // RevokeJoinToken deletes a join token. Nodes that joined with it keep their keys.
-func (r *Registry) RevokeJoinToken(ctx context.Context, id muster.TokenID) (*muster.JoinToken, int64, error) {
-	if err := muster.CheckID("id", string(id)); err != nil {
+func (r *Registry) RevokeJoinToken(ctx context.Context, id model.TokenID) (*model.JoinToken, int64, error) {
+	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
-	var out *muster.JoinToken
+	var out *model.JoinToken
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		if out = v.Token(id); out == nil {
-			return muster.Errorf(muster.NotFound, "there is no join token %q: see the list of tokens", id)
+			return model.Errorf(model.NotFound, "there is no join token %q: see the list of tokens", id)
 		}
 		w.ForgetToken(out.Clone(), "revoked")
 		return nil
@@ -94,7 +94,7 @@ func (r *Registry) RevokeJoinToken(ctx context.Context, id muster.TokenID) (*mus
 // JoinNode gives the machine that presents a join token a uid, a key and a certificate. A machine that repeats the
 // call, because it did not receive the answer, is recognised by its public key and uses the token only once. FORBIDDEN:
 // the token has no uses left; ALREADY_EXISTS: another machine has the name.
-func (r *Registry) JoinNode(ctx context.Context, in muster.JoinNodeInput) (*muster.Joined, error) {
+func (r *Registry) JoinNode(ctx context.Context, in model.JoinNodeInput) (*model.Joined, error) {
 	if err := in.Validate(); err != nil {
 		return nil, err
 	}
@@ -102,17 +102,17 @@ func (r *Registry) JoinNode(ctx context.Context, in muster.JoinNodeInput) (*must
 	if err != nil {
 		return nil, err
 	}
-	p := muster.PrincipalOf(ctx)
+	p := model.PrincipalOf(ctx)
 	secret, fresh := auth.NewSecret(), newUID()
-	var issued *muster.AccessKey
+	var issued *model.AccessKey
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		t := v.Token(p.Token)
 		if t == nil {
-			return muster.Errorf(muster.Unauthenticated,
+			return model.Errorf(model.Unauthenticated,
 				"the join token was revoked: create a new one with muster token create")
 		}
 		if t.Server {
-			return muster.Errorf(muster.Forbidden, "the join token %s is for a server: use it with muster server "+
+			return model.Errorf(model.Forbidden, "the join token %s is for a server: use it with muster server "+
 				"--join-server, and create one for this agent with muster token create", t.ID)
 		}
 		var err error
@@ -120,25 +120,25 @@ func (r *Registry) JoinNode(ctx context.Context, in muster.JoinNodeInput) (*must
 			return err
 		}
 		if t.Left() == 0 {
-			return muster.Errorf(muster.Forbidden,
+			return model.Errorf(model.Forbidden,
 				"the join token %s has been used by %s: create another one with muster token create", t.ID, usersOf(t))
 		}
 		if err := r.nameIsFree(v, in.NodeID); err != nil {
 			return err
 		}
-		issued = r.newKey(v, p, "node "+string(in.NodeID), muster.NodeAgent, secret)
-		issued.NodeUID, issued.Scope = fresh, muster.KeyScope{Nodes: []string{string(in.NodeID)}}
+		issued = r.newKey(v, p, "node "+string(in.NodeID), model.NodeAgent, secret)
+		issued.NodeUID, issued.Scope = fresh, model.KeyScope{Nodes: []string{string(in.NodeID)}}
 		issued.NodeRole = t.Role
 		w.Key(issued, "its node joined")
 		next := t.Clone()
-		next.Used = append(next.Used, muster.TokenUse{NodeID: in.NodeID, Key: issued.ID, Machine: machine, At: state.Stamp(r.opts.Now()), Addr: p.Addr})
+		next.Used = append(next.Used, model.TokenUse{NodeID: in.NodeID, Key: issued.ID, Machine: machine, At: state.Stamp(r.opts.Now()), Addr: p.Addr})
 		w.Token(next, "used by "+string(in.NodeID))
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	out := &muster.Joined{NodeUID: issued.NodeUID, Key: keyText(issued.ID, secret), Revision: revision}
+	out := &model.Joined{NodeUID: issued.NodeUID, Key: keyText(issued.ID, secret), Revision: revision}
 	if r.Certificates != nil {
 		if out.Certificate, out.CA, err = r.Certificates.Issue(in.CSR, issued.NodeUID); err != nil {
 			return nil, err
@@ -149,21 +149,21 @@ func (r *Registry) JoinNode(ctx context.Context, in muster.JoinNodeInput) (*must
 
 // newcomer is a machine that joins, with the secret for its key.
 type newcomer struct {
-	id      muster.NodeID
+	id      model.NodeID
 	machine string
 	secret  auth.Secret
 }
 
 // reissued rotates the key that a machine already got with this token, because it may not have received the text. It
 // returns nil when there is no such active key. CONFLICT: the machine joined under another name.
-func (r *Registry) reissued(v View, w *Writes, t *muster.JoinToken, who newcomer) (*muster.AccessKey, error) {
+func (r *Registry) reissued(v View, w *Writes, t *model.JoinToken, who newcomer) (*model.AccessKey, error) {
 	for _, use := range t.Used {
 		k := v.Key(use.Key)
-		if use.Machine != who.machine || k == nil || r.KeyStatus(k) != muster.KeyActive {
+		if use.Machine != who.machine || k == nil || r.KeyStatus(k) != model.KeyActive {
 			continue
 		}
 		if use.NodeID != who.id {
-			return nil, muster.Errorf(muster.Conflict,
+			return nil, model.Errorf(model.Conflict,
 				"this machine has joined as node %s: start its agent with --id %s, or run muster node forget %s first",
 				use.NodeID, use.NodeID, use.NodeID)
 		}
@@ -172,7 +172,7 @@ func (r *Registry) reissued(v View, w *Writes, t *muster.JoinToken, who newcomer
 	return nil, nil
 }
 
-func usersOf(t *muster.JoinToken) string {
+func usersOf(t *model.JoinToken) string {
 	names := make([]string, 0, len(t.Used))
 	for _, use := range t.Used {
 		names = append(names, string(use.NodeID))
@@ -181,7 +181,7 @@ func usersOf(t *muster.JoinToken) string {
 }
 
 // nameIsFree returns ALREADY_EXISTS for a name that a node has or that is reserved for a machine that joined.
-func (r *Registry) nameIsFree(v View, id muster.NodeID) error {
+func (r *Registry) nameIsFree(v View, id model.NodeID) error {
 	const choice = "if this is the same machine after a reinstallation, run muster node forget %s first; if not, give this machine another --id"
 	for n := range v.NodesNamed(id) {
 		if !n.Forgotten {
@@ -189,12 +189,12 @@ func (r *Registry) nameIsFree(v View, id muster.NodeID) error {
 			if at := r.LastSeen(n); !at.IsZero() {
 				seen = ", last seen " + at.Format(time.RFC3339)
 			}
-			return muster.Errorf(muster.AlreadyExists, "the name %s belongs to the node at %s%s: "+choice,
+			return model.Errorf(model.AlreadyExists, "the name %s belongs to the node at %s%s: "+choice,
 				id, n.Addr, seen, id)
 		}
 	}
 	for k := range r.awaited(v, string(id)) {
-		return muster.Errorf(muster.AlreadyExists,
+		return model.Errorf(model.AlreadyExists,
 			"the name %s is reserved for a machine that joined at %s and has not registered: "+choice,
 			id, k.CreatedAt.Format(time.RFC3339), id)
 	}
@@ -202,10 +202,10 @@ func (r *Registry) nameIsFree(v View, id muster.NodeID) error {
 }
 
 // awaited walks the active keys of machines that joined but have no record as a node. id is the node's id or uid.
-func (r *Registry) awaited(v View, id string) iter.Seq[*muster.AccessKey] {
-	return state.Where(v.Keys(), func(k *muster.AccessKey) bool {
+func (r *Registry) awaited(v View, id string) iter.Seq[*model.AccessKey] {
+	return state.Where(v.Keys(), func(k *model.AccessKey) bool {
 		return k.NodeUID != "" && (string(k.NodeUID) == id || slices.Contains(k.Scope.Nodes, id)) &&
-			r.KeyStatus(k) == muster.KeyActive && v.NodeByUID(k.NodeUID) == nil
+			r.KeyStatus(k) == model.KeyActive && v.NodeByUID(k.NodeUID) == nil
 	})
 }
 
@@ -221,21 +221,21 @@ func machineOf(csr string) (string, error) {
 }
 
 // RenewCertificate issues a new certificate to the node that the caller's key belongs to.
-func (r *Registry) RenewCertificate(ctx context.Context, csr string) (*muster.Certificates, error) {
-	p := muster.PrincipalOf(ctx)
+func (r *Registry) RenewCertificate(ctx context.Context, csr string) (*model.Certificates, error) {
+	p := model.PrincipalOf(ctx)
 	switch {
 	case p.NodeUID == "":
-		return nil, muster.Errorf(muster.Forbidden,
+		return nil, model.Errorf(model.Forbidden,
 			"the key %s does not belong to a node: only nodes that joined get certificates", p.Name)
 	case r.Certificates == nil:
-		return nil, muster.Errorf(muster.Conflict, "this server runs without TLS and issues no certificates")
+		return nil, model.Errorf(model.Conflict, "this server runs without TLS and issues no certificates")
 	}
-	if n := r.View().NodeByUID(p.NodeUID); n != nil && n.Status == muster.Removed {
-		return nil, muster.Errorf(muster.Forbidden, "node %s was removed by an operator: it gets no certificate", n.ID)
+	if n := r.View().NodeByUID(p.NodeUID); n != nil && n.Status == model.Removed {
+		return nil, model.Errorf(model.Forbidden, "node %s was removed by an operator: it gets no certificate", n.ID)
 	}
 	certificate, ca, err := r.Certificates.Issue(csr, p.NodeUID)
 	if err != nil {
 		return nil, err
 	}
-	return &muster.Certificates{Certificate: certificate, CA: ca}, nil
+	return &model.Certificates{Certificate: certificate, CA: ca}, nil
 }

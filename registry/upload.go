@@ -3,7 +3,7 @@ package registry
 import (
 	"context"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -15,7 +15,7 @@ type Uploads interface {
 
 // retainUpload retains the upload that a deployUrl names, if any.
 func (r *Registry) retainUpload(deployURL string) error {
-	if checksum := muster.UploadChecksum(deployURL); checksum != "" && r.Uploads != nil {
+	if checksum := model.UploadChecksum(deployURL); checksum != "" && r.Uploads != nil {
 		return r.Uploads.Retain(checksum)
 	}
 	return nil
@@ -24,14 +24,14 @@ func (r *Registry) retainUpload(deployURL string) error {
 // UsesUpload reports whether a service or an app in the caller's scope needs an upload. For the key of a node, only
 // the services on that node count.
 func (r *Registry) UsesUpload(ctx context.Context, checksum string) bool {
-	v, node := r.Seen(ctx).view(), muster.PrincipalOf(ctx).NodeUID
+	v, node := r.Seen(ctx).view(), model.PrincipalOf(ctx).NodeUID
 	for s := range v.ServicesUsing(checksum) {
 		if node == "" || node == state.NodeOf(v.AnyInstance(s.InstanceID)) {
 			return true
 		}
 	}
 	for release := range pinnedReleases(v) {
-		if node == "" && muster.UploadChecksum(release.Spec.DeployURL) == checksum {
+		if node == "" && model.UploadChecksum(release.Spec.DeployURL) == checksum {
 			return true
 		}
 	}
@@ -39,11 +39,11 @@ func (r *Registry) UsesUpload(ctx context.Context, checksum string) bool {
 }
 
 // AuditUpload records in the audit log that the caller has stored an upload.
-func (r *Registry) AuditUpload(ctx context.Context, u muster.Upload) error {
-	p := muster.PrincipalOf(ctx)
+func (r *Registry) AuditUpload(ctx context.Context, u model.Upload) error {
+	p := model.PrincipalOf(ctx)
 	_, err := r.commits.Submit(ctx, p.Actor(), r.admitting(p, func(_ View, w *Writes) error {
 		e := r.entry(p)
-		e.Outcome, e.Reason = muster.AuditDone, u.URL
+		e.Outcome, e.Reason = model.AuditDone, u.URL
 		w.Audit(e)
 		return nil
 	}))

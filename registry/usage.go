@@ -3,31 +3,31 @@ package registry
 import (
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // usage is the newest resource usage that a node's agent reported. It is held only in memory and replaced as a whole.
 type usage struct {
 	at       time.Time // with its monotonic part
-	node     muster.Usage
-	machines map[string]muster.Usage
+	node     model.Usage
+	machines map[string]model.Usage
 }
 
 // newUsage returns the usage in a heartbeat. It corrects or drops invalid values, because a heartbeat is never refused
 // for them. sent is the agent's time of sending, to correct the time of disk measurements; it may be nil.
-func newUsage(in *muster.UsageInput, sent *time.Time, at time.Time) *usage {
+func newUsage(in *model.UsageInput, sent *time.Time, at time.Time) *usage {
 	told, ahead := state.Stamp(at), time.Duration(0)
 	if sent != nil {
 		ahead = at.Sub(*sent)
 	}
 	u := &usage{
-		at: at, machines: make(map[string]muster.Usage, min(len(in.Machines), muster.MaxMachineUsages)),
-		node: muster.Usage{CPUPercent: max(in.CPUPercent, 0), MemoryMB: max(in.MemoryMB, 0), At: told},
+		at: at, machines: make(map[string]model.Usage, min(len(in.Machines), model.MaxMachineUsages)),
+		node: model.Usage{CPUPercent: max(in.CPUPercent, 0), MemoryMB: max(in.MemoryMB, 0), At: told},
 	}
-	for _, m := range in.Machines[:min(len(in.Machines), muster.MaxMachineUsages)] {
-		if muster.CheckText("machine", m.Machine, muster.MaxNameBytes) == nil {
-			used := muster.Usage{CPUPercent: max(m.CPUPercent, 0), MemoryMB: max(m.MemoryMB, 0), MemoryPeakMB: m.MemoryPeakMB, At: told}
+	for _, m := range in.Machines[:min(len(in.Machines), model.MaxMachineUsages)] {
+		if model.CheckText("machine", m.Machine, model.MaxNameBytes) == nil {
+			used := model.Usage{CPUPercent: max(m.CPUPercent, 0), MemoryMB: max(m.MemoryMB, 0), MemoryPeakMB: m.MemoryPeakMB, At: told}
 			if m.DiskMB != nil && m.DiskAt != nil {
 				measured := state.Stamp(m.DiskAt.Add(ahead))
 				if measured.After(told) {
@@ -41,7 +41,7 @@ func newUsage(in *muster.UsageInput, sent *time.Time, at time.Time) *usage {
 	return u
 }
 
-func (b *beats) setUsage(uid muster.NodeUID, u *usage) {
+func (b *beats) setUsage(uid model.NodeUID, u *usage) {
 	one := b.make(uid)
 	one.mu.Lock()
 	defer one.mu.Unlock()
@@ -49,7 +49,7 @@ func (b *beats) setUsage(uid muster.NodeUID, u *usage) {
 }
 
 // usageOf returns the usage that a node reported within UnhealthyAfter, or nil.
-func (r *Registry) usageOf(uid muster.NodeUID) *usage {
+func (r *Registry) usageOf(uid model.NodeUID) *usage {
 	one := r.beats.of(uid)
 	if one == nil {
 		return nil
@@ -63,7 +63,7 @@ func (r *Registry) usageOf(uid muster.NodeUID) *usage {
 }
 
 // NodeUsage returns the resource usage of a node, or nil when its agent has not reported any recently.
-func (r *Registry) NodeUsage(n *muster.Node) *muster.Usage {
+func (r *Registry) NodeUsage(n *model.Node) *model.Usage {
 	u := r.usageOf(n.UID)
 	if u == nil || !n.Live() {
 		return nil
@@ -73,8 +73,8 @@ func (r *Registry) NodeUsage(n *muster.Node) *muster.Usage {
 
 // InstanceUsage returns the resource usage of an instance, or nil when it does not run or its node has not reported any
 // recently.
-func (r *Registry) InstanceUsage(i *muster.Instance) *muster.Usage {
-	if i.Status != muster.Running && i.Status != muster.Stopping {
+func (r *Registry) InstanceUsage(i *model.Instance) *model.Usage {
+	if i.Status != model.Running && i.Status != model.Stopping {
 		return nil
 	}
 	u := r.usageOf(i.NodeUID)

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/series"
 )
 
@@ -25,7 +25,7 @@ func (r *Registry) sampleUsage(ctx context.Context) error {
 }
 
 func (r *Registry) sample() {
-	v, now, samples := r.View(), r.opts.Now(), map[string]muster.Usage{}
+	v, now, samples := r.View(), r.opts.Now(), map[string]model.Usage{}
 	for n := range v.LiveNodes() {
 		u := r.usageOf(n.UID)
 		if u == nil {
@@ -68,20 +68,20 @@ func (r *Registry) sample() {
 
 // hasUsage reports whether the object of a history still exists.
 func hasUsage(v View, id string) bool {
-	return v.AnyInstance(muster.InstanceID(id)) != nil || v.App(muster.AppID(id)) != nil ||
-		v.NodeByUID(muster.NodeUID(id)) != nil
+	return v.AnyInstance(model.InstanceID(id)) != nil || v.App(model.AppID(id)) != nil ||
+		v.NodeByUID(model.NodeUID(id)) != nil
 }
 
 // UsageHistory returns the usage of a node, an instance or an app in the span before now. For a service it returns
 // that of its instance. NOT_FOUND: there is no such object.
-func (r *Registry) UsageHistory(ctx context.Context, given string, span time.Duration) (*muster.UsageHistory, error) {
+func (r *Registry) UsageHistory(ctx context.Context, given string, span time.Duration) (*model.UsageHistory, error) {
 	h, _, err := r.usageHistory(ctx, given, span)
 	return h, err
 }
 
 // FollowUsage calls yield with the result of UsageHistory now and after each sample.
 func (r *Registry) FollowUsage(
-	ctx context.Context, given string, span time.Duration, yield func(*muster.UsageHistory) error,
+	ctx context.Context, given string, span time.Duration, yield func(*model.UsageHistory) error,
 ) error {
 	for {
 		h, sampled, err := r.usageHistory(ctx, given, span)
@@ -101,11 +101,11 @@ func (r *Registry) FollowUsage(
 
 func (r *Registry) usageHistory(
 	ctx context.Context, given string, span time.Duration,
-) (*muster.UsageHistory, <-chan struct{}, error) {
+) (*model.UsageHistory, <-chan struct{}, error) {
 	if span <= 0 || span > series.Longest {
-		return nil, nil, muster.InvalidField("span", "%s is not between 1s and %s", span, series.Longest)
+		return nil, nil, model.InvalidField("span", "%s is not between 1s and %s", span, series.Longest)
 	}
-	if err := muster.CheckID("id", given); err != nil {
+	if err := model.CheckID("id", given); err != nil {
 		return nil, nil, err
 	}
 	v := r.Seen(ctx).view()
@@ -113,11 +113,11 @@ func (r *Registry) usageHistory(
 	if err != nil {
 		return nil, nil, err
 	}
-	if s := v.Service(muster.ServiceID(id)); s != nil {
+	if s := v.Service(model.ServiceID(id)); s != nil {
 		id = string(s.InstanceID)
 	}
-	if v.Instance(muster.InstanceID(id)) == nil && v.App(muster.AppID(id)) == nil && v.LiveNode(id) == nil {
-		return nil, nil, muster.Errorf(muster.NotFound, "there is no node, instance, service or app %q", given)
+	if v.Instance(model.InstanceID(id)) == nil && v.App(model.AppID(id)) == nil && v.LiveNode(id) == nil {
+		return nil, nil, model.Errorf(model.NotFound, "there is no node, instance, service or app %q", given)
 	}
 	until := r.opts.Now()
 	now := until

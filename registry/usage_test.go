@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -15,14 +15,14 @@ func TestUsage_IsToldByBeatsAndCommitsNothing(t *testing.T) {
 	}
 	statements, head := w.store.Statements(), w.hub.Head()
 	peak, disk, measured := 20, 300, time.Now().Add(time.Hour-5*time.Minute)
-	beat := func(in *muster.UsageInput) {
+	beat := func(in *model.UsageInput) {
 		t.Helper()
 		sent := time.Now().Add(time.Hour) // its clock is wrong
-		if _, err := w.Heartbeat(ctx, muster.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation, SentAt: &sent, Usage: in}); err != nil {
+		if _, err := w.Heartbeat(ctx, model.HeartbeatInput{UID: n.UID, Incarnation: n.Incarnation, SentAt: &sent, Usage: in}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	beat(&muster.UsageInput{CPUPercent: 150.5, MemoryMB: 900, Machines: []muster.MachineUsageInput{
+	beat(&model.UsageInput{CPUPercent: 150.5, MemoryMB: 900, Machines: []model.MachineUsageInput{
 		{Machine: i.Machine, CPUPercent: 25, MemoryMB: 12, MemoryPeakMB: &peak, DiskMB: &disk, DiskAt: &measured}, {Machine: "x\x00y", CPUPercent: 1}, {Machine: "other", CPUPercent: -3},
 	}})
 	beat(nil) // nothing new
@@ -34,15 +34,15 @@ func TestUsage_IsToldByBeatsAndCommitsNothing(t *testing.T) {
 	} else if age := u.At.Sub(*u.DiskAt); age < 4*time.Minute || age > 6*time.Minute {
 		t.Errorf("its disk was measured %s before, want the five minutes by the node's clock", age)
 	}
-	beat(&muster.UsageInput{Machines: make([]muster.MachineUsageInput, 2*muster.MaxMachineUsages)})
+	beat(&model.UsageInput{Machines: make([]model.MachineUsageInput, 2*model.MaxMachineUsages)})
 	if u := w.InstanceUsage(i); u != nil {
 		t.Errorf("it was not told of and uses %+v", u)
 	}
 	if now := w.store.Statements(); now != statements || w.hub.Head() != head {
 		t.Errorf("%d statements and the position %v, want none and %v", now-statements, w.hub.Head(), head)
 	}
-	w.report(t, n, 2, map[muster.InstanceID]muster.InstanceStatus{i.ID: muster.Stopped})
-	beat(&muster.UsageInput{Machines: []muster.MachineUsageInput{{Machine: i.Machine, CPUPercent: 25}}})
+	w.report(t, n, 2, map[model.InstanceID]model.InstanceStatus{i.ID: model.Stopped})
+	beat(&model.UsageInput{Machines: []model.MachineUsageInput{{Machine: i.Machine, CPUPercent: 25}}})
 	if u := w.InstanceUsage(w.Instance(i.ID)); u != nil {
 		t.Errorf("it is stopped and uses %+v", u)
 	}

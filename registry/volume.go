@@ -7,18 +7,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 	"github.com/muster-cloud/muster/registry/scheduler"
 )
 
 // VolumesOn returns the volumes of a node in order of their name.
-func (r *Registry) VolumesOn(n *muster.Node) []*muster.Volume {
+func (r *Registry) VolumesOn(n *model.Node) []*model.Volume {
 	return slices.Collect(volumesOf(r.View(), n))
 }
 
-func volumesOf(v View, n *muster.Node) iter.Seq[*muster.Volume] {
-	return func(yield func(*muster.Volume) bool) {
+func volumesOf(v View, n *model.Node) iter.Seq[*model.Volume] {
+	return func(yield func(*model.Volume) bool) {
 		for _, name := range knownVolumes(n) {
 			if !yield(volumeOn(v, n, name)) {
 				return
@@ -27,8 +27,8 @@ func volumesOf(v View, n *muster.Node) iter.Seq[*muster.Volume] {
 	}
 }
 
-func volumeOn(v View, n *muster.Node, name string) *muster.Volume {
-	return &muster.Volume{
+func volumeOn(v View, n *model.Node, name string) *model.Volume {
+	return &model.Volume{
 		Name:     name,
 		NodeUID:  n.UID,
 		Removing: slices.Contains(n.RemovingVolumes, name),
@@ -39,7 +39,7 @@ func volumeOn(v View, n *muster.Node, name string) *muster.Volume {
 
 // Volumes returns a page of the volumes in order of their name. With the id or uid of a node, it returns only the
 // volumes of that node.
-func (s Seen) Volumes(nodeID *string, page muster.PageInput) (*muster.VolumeConnection, error) {
+func (s Seen) Volumes(nodeID *string, page model.PageInput) (*model.VolumeConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -53,53 +53,53 @@ func (s Seen) Volumes(nodeID *string, page muster.PageInput) (*muster.VolumeConn
 	if err != nil {
 		return nil, err
 	}
-	var all []*muster.Volume
+	var all []*model.Volume
 	for n := range storing(v) {
 		if uid == "" || uid == n.UID {
 			all = slices.AppendSeq(all, volumesOf(v, n))
 		}
 	}
-	slices.SortFunc(all, func(a, b *muster.Volume) int { return strings.Compare(volumeKey(a), volumeKey(b)) })
-	past := state.Where(slices.Values(all), func(o *muster.Volume) bool { return volumeKey(o) > after })
+	slices.SortFunc(all, func(a, b *model.Volume) int { return strings.Compare(volumeKey(a), volumeKey(b)) })
+	past := state.Where(slices.Values(all), func(o *model.Volume) bool { return volumeKey(o) > after })
 	volumes, info := take(past, limit, after, volumeKey)
-	c := &muster.VolumeConnection{Edges: make([]*muster.VolumeEdge, 0, len(volumes)), PageInfo: info, Count: func() int { return len(all) }}
+	c := &model.VolumeConnection{Edges: make([]*model.VolumeEdge, 0, len(volumes)), PageInfo: info, Count: func() int { return len(all) }}
 	for _, o := range volumes {
-		c.Edges = append(c.Edges, &muster.VolumeEdge{Cursor: edge(volumeKey(o)), Node: o})
+		c.Edges = append(c.Edges, &model.VolumeEdge{Cursor: edge(volumeKey(o)), Node: o})
 	}
 	return c, nil
 }
 
 // volumeKey is the sort key of volumes: by name, then by node. Names contain no slash.
-func volumeKey(o *muster.Volume) string { return o.Name + "/" + string(o.NodeUID) }
+func volumeKey(o *model.Volume) string { return o.Name + "/" + string(o.NodeUID) }
 
 // storing walks the nodes that have volumes, including pruned ones, which can return.
-func storing(v View) iter.Seq[*muster.Node] {
+func storing(v View) iter.Seq[*model.Node] {
 	return state.Where(v.Nodes(),
-		func(n *muster.Node) bool { return n.Status != muster.Removed && !n.Forgotten && v.Scope.SeesNode(n) })
+		func(n *model.Node) bool { return n.Status != model.Removed && !n.Forgotten && v.Scope.SeesNode(n) })
 }
 
 // VolumeUsers returns the instances that use a volume, including stopped ones, in order of their number.
-func (r *Registry) VolumeUsers(o *muster.Volume) []*muster.Instance {
-	return slices.AppendSeq([]*muster.Instance{}, volumeUsers(r.View(), o.NodeUID, o.Name))
+func (r *Registry) VolumeUsers(o *model.Volume) []*model.Instance {
+	return slices.AppendSeq([]*model.Instance{}, volumeUsers(r.View(), o.NodeUID, o.Name))
 }
 
-func volumeUsers(v View, uid muster.NodeUID, name string) iter.Seq[*muster.Instance] {
+func volumeUsers(v View, uid model.NodeUID, name string) iter.Seq[*model.Instance] {
 	return state.Where(v.InstancesOn(uid),
-		func(i *muster.Instance) bool { return i.Status != muster.Terminated && mounts(i, name) })
+		func(i *model.Instance) bool { return i.Status != model.Terminated && mounts(i, name) })
 }
 
-func mounts(i *muster.Instance, name string) bool {
-	return slices.ContainsFunc(i.Volumes, func(m muster.VolumeMount) bool { return m.Name == name })
+func mounts(i *model.Instance, name string) bool {
+	return slices.ContainsFunc(i.Volumes, func(m model.VolumeMount) bool { return m.Name == name })
 }
 
 // RemoveVolume orders a node to delete a volume. The volume is Removing until the node confirms, and new instances
 // cannot use it. A missing volume is only forgotten. CONFLICT: an instance or an app uses it, or several nodes have a
 // volume of that name and NodeID is empty.
-func (r *Registry) RemoveVolume(ctx context.Context, in muster.RemoveVolumeInput) (*muster.Volume, int64, error) {
+func (r *Registry) RemoveVolume(ctx context.Context, in model.RemoveVolumeInput) (*model.Volume, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
-	var out *muster.Volume
+	var out *model.Volume
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		v.Scope = state.ScopeOf(ctx)
 		n, err := nodeOfVolume(v, in.Name, in.NodeID)
@@ -114,7 +114,7 @@ func (r *Registry) RemoveVolume(ctx context.Context, in muster.RemoveVolumeInput
 			return err
 		}
 		reason := "removal of its volume " + in.Name + " was requested"
-		if directoryStatus(v, n, in.Name) == muster.VolumePresent {
+		if directoryStatus(v, n, in.Name) == model.VolumePresent {
 			after := n.Clone()
 			after.RemovingVolumes = sorted(append(after.RemovingVolumes, in.Name))
 			w.AssignNode(after, reason)
@@ -131,22 +131,22 @@ func (r *Registry) RemoveVolume(ctx context.Context, in muster.RemoveVolumeInput
 }
 
 // checkRemovable refuses a volume that is in use, and a directory with files that is not the volume.
-func checkRemovable(v View, n *muster.Node, in *muster.RemoveVolumeInput) error {
+func checkRemovable(v View, n *model.Node, in *model.RemoveVolumeInput) error {
 	if users := slices.Collect(volumeUsers(v, n.UID, in.Name)); len(users) > 0 {
 		apps := appPaths(appMountsOf(v, in.Name, ""))
 		if len(apps) > 0 && v.Scope.All() && replicaIn(v, users[0]) != nil { // the app would replace a terminated one
-			return muster.Errorf(muster.Conflict, "volume %s is used by the app %s, in %s: remove the app first",
+			return model.Errorf(model.Conflict, "volume %s is used by the app %s, in %s: remove the app first",
 				in.Name, strings.Join(apps, ", "), listed(users))
 		}
-		return muster.Errorf(muster.Conflict,
+		return model.Errorf(model.Conflict,
 			"volume %s is used by %s: terminate these instances first; stopping them is not enough",
 			in.Name, listed(users))
 	}
 	if j := jobUsing(v, n.UID, in.Name); j != nil {
-		return muster.Errorf(muster.Conflict, "volume %s is used by %s: see muster volume jobs", in.Name, j.ID)
+		return model.Errorf(model.Conflict, "volume %s is used by %s: see muster volume jobs", in.Name, j.ID)
 	}
-	if directoryStatus(v, n, in.Name) == muster.VolumeReplaced && !n.VolumeIdentity(in.Name).Empty {
-		return muster.Errorf(muster.Conflict, "another directory is in the place of volume %s on node %s: to delete "+
+	if directoryStatus(v, n, in.Name) == model.VolumeReplaced && !n.VolumeIdentity(in.Name).Empty {
+		return model.Errorf(model.Conflict, "another directory is in the place of volume %s on node %s: to delete "+
 			"that one, run muster volume accept %[1]s first", in.Name, n.ID)
 	}
 	seesApps := v.Scope.All()
@@ -157,14 +157,14 @@ func checkRemovable(v View, n *muster.Node, in *muster.RemoveVolumeInput) error 
 	case len(apps) == 0 || isSecondCopy || in.Force && seesApps:
 		return nil
 	case !seesApps:
-		return muster.Errorf(muster.Conflict, "volume %s is used by an app: use a key for the whole cluster", in.Name)
+		return model.Errorf(model.Conflict, "volume %s is used by an app: use a key for the whole cluster", in.Name)
 	}
-	return muster.Errorf(muster.Conflict, "volume %s is used by the app %s, even while that is stopped: remove the "+
+	return model.Errorf(model.Conflict, "volume %s is used by the app %s, even while that is stopped: remove the "+
 		"app first, or use --force to let it start with an empty volume", in.Name, strings.Join(apps, ", "))
 }
 
 // listed returns the ids of up to five instances and the number of others.
-func listed(instances []*muster.Instance) string {
+func listed(instances []*model.Instance) string {
 	const most = 5
 	var ids []string
 	for _, i := range instances[:min(len(instances), most)] {
@@ -177,12 +177,12 @@ func listed(instances []*muster.Instance) string {
 }
 
 // nodeOfVolume returns the node that has the volume. CONFLICT: several nodes do.
-func nodeOfVolume(v View, name string, nodeID *string) (*muster.Node, error) {
+func nodeOfVolume(v View, name string, nodeID *string) (*model.Node, error) {
 	uid, err := uidOf(v, nodeID)
 	if err != nil {
 		return nil, err
 	}
-	var found []*muster.Node
+	var found []*model.Node
 	for n := range storing(v) {
 		if slices.Contains(knownVolumes(n), name) && (uid == "" || uid == n.UID) {
 			found = append(found, n)
@@ -194,29 +194,29 @@ func nodeOfVolume(v View, name string, nodeID *string) (*muster.Node, error) {
 	case 1:
 		return found[0], nil
 	}
-	return nil, muster.Errorf(muster.Conflict,
+	return nil, model.Errorf(model.Conflict,
 		"nodes %s and %s both have a volume %s: choose one with nodeId", found[0].ID, found[1].ID, name)
 }
 
 // unseenHome replaces the id of a volume's node that is outside of the caller's scope.
-const unseenHome muster.NodeID = "(another)"
+const unseenHome model.NodeID = "(another)"
 
 // homes returns for each volume of an instance the nodes that have the volume or another instance that uses it. Nodes
 // outside of the caller's scope are included without their ids, because the name of a volume is unique in the cluster.
-func homes(v View, i *muster.Instance) map[string][]*muster.Node {
-	homes, seen := map[string][]*muster.Node{}, v.Scope
+func homes(v View, i *model.Instance) map[string][]*model.Node {
+	homes, seen := map[string][]*model.Node{}, v.Scope
 	v.Scope = state.Scope{}
 	for _, m := range i.Volumes {
 		if m.Name == "" {
 			continue
 		}
 		for n := range storing(v) {
-			others := func(user *muster.Instance) bool { return user.ID != i.ID && !isAbandoned(v, user) }
-			has := holds(v, n, m.Name) || directoryStatus(v, n, m.Name) != muster.VolumePresent ||
+			others := func(user *model.Instance) bool { return user.ID != i.ID && !isAbandoned(v, user) }
+			has := holds(v, n, m.Name) || directoryStatus(v, n, m.Name) != model.VolumePresent ||
 				count(state.Where(volumeUsers(v, n.UID, m.Name), others)) > 0
 			if has && !isSuperseded(v, n, m.Name) {
 				if !seen.SeesNode(n) {
-					n = &muster.Node{UID: n.UID, ID: unseenHome, Status: n.Status}
+					n = &model.Node{UID: n.UID, ID: unseenHome, Status: n.Status}
 				}
 				homes[m.Name] = append(homes[m.Name], n)
 			}
@@ -226,13 +226,13 @@ func homes(v View, i *muster.Instance) map[string][]*muster.Node {
 }
 
 // isAbandoned reports whether an instance is a replica that a recovery has given up.
-func isAbandoned(v View, i *muster.Instance) bool {
+func isAbandoned(v View, i *model.Instance) bool {
 	s := replicaIn(v, i)
 	return s != nil && s.Replica.Abandoned
 }
 
 // mountsOf returns the volumes, host directories and disk limit that an instance requires of its node.
-func mountsOf(i *muster.Instance) scheduler.Mounts {
+func mountsOf(i *model.Instance) scheduler.Mounts {
 	m := scheduler.Mounts{DiskLimited: i.DiskLimitMB > 0}
 	for _, mount := range i.Volumes {
 		if mount.Name != "" {
@@ -246,7 +246,7 @@ func mountsOf(i *muster.Instance) scheduler.Mounts {
 
 // reportedVolumes updates a node's volumes from a report and returns whether they changed. Volumes that are gone no
 // longer need to be removed.
-func reportedVolumes(n *muster.Node, names []string) (*muster.Node, bool) {
+func reportedVolumes(n *model.Node, names []string) (*model.Node, bool) {
 	volumes := sorted(names)
 	if slices.Equal(volumes, n.Volumes) {
 		return n, false

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // BackUpVolume starts a backup of a volume. For a volume of an app, it backs up all volumes of the replica, with the
 // app's settings. CONFLICT: backups are not set up, or the volume's node is not HEALTHY or lacks restic.
-func (r *Registry) BackUpVolume(ctx context.Context, name string) (*muster.VolumeJob, int64, error) {
-	return r.orderJob(ctx, muster.CheckName("name", name), func(v View, w *Writes) (*muster.VolumeJob, error) {
+func (r *Registry) BackUpVolume(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
+	return r.orderJob(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
 		if len(holders(v, name)) == 0 && whereLost(v, name) == "" {
 			return nil, noVolume(name)
 		}
@@ -21,33 +21,33 @@ func (r *Registry) BackUpVolume(ctx context.Context, name string) (*muster.Volum
 }
 
 func noVolume(name string) error {
-	return muster.Errorf(muster.NotFound, "there is no volume %q: see the list of volumes", name)
+	return model.Errorf(model.NotFound, "there is no volume %q: see the list of volumes", name)
 }
 
 // backUp enqueues the backup of the volumes of a set. It skips volumes that were never created.
-func (r *Registry) backUp(v View, w *Writes, set volumeSet) (*muster.VolumeJob, error) {
+func (r *Registry) backUp(v View, w *Writes, set volumeSet) (*model.VolumeJob, error) {
 	if err := r.checkTarget(); err != nil {
 		return nil, err
 	}
-	var j *muster.VolumeJob
+	var j *model.VolumeJob
 	for _, name := range set.backedUp {
 		nodes := holders(v, name)
 		switch where := whereLost(v, name); {
 		case restoreOf(v, name) != nil:
-			return nil, muster.Errorf(muster.Conflict, "the volume %s is being restored", name)
+			return nil, model.Errorf(model.Conflict, "the volume %s is being restored", name)
 		case where != "":
-			return nil, muster.Errorf(muster.Conflict, "the volume %s %s", name, where)
+			return nil, model.Errorf(model.Conflict, "the volume %s %s", name, where)
 		case len(nodes) == 0:
 			continue
 		case len(nodes) > 1 || j != nil && j.NodeUID != nodes[0].UID:
-			return nil, muster.Errorf(muster.Conflict, "the volume %s is on more than one node, or not with the other "+
+			return nil, model.Errorf(model.Conflict, "the volume %s is on more than one node, or not with the other "+
 				"volumes of its app: see muster volume list, and remove the wrong copy", name)
 		case lacksRestic(nodes[0]) != "":
-			return nil, muster.Errorf(muster.Conflict, "node %s: %s", nodes[0].ID, lacksRestic(nodes[0]))
+			return nil, model.Errorf(model.Conflict, "node %s: %s", nodes[0].ID, lacksRestic(nodes[0]))
 		case j == nil:
-			j = r.newJob(v, muster.BackupJob, nodes[0], 0)
+			j = r.newJob(v, model.BackupJob, nodes[0], 0)
 		}
-		j.Volumes = append(j.Volumes, muster.JobVolume{Name: name, VolumeID: nodes[0].VolumeIdentity(name).ID})
+		j.Volumes = append(j.Volumes, model.JobVolume{Name: name, VolumeID: nodes[0].VolumeIdentity(name).ID})
 	}
 	if j == nil {
 		return nil, noVolume(set.backedUp[0])
@@ -56,29 +56,29 @@ func (r *Registry) backUp(v View, w *Writes, set volumeSet) (*muster.VolumeJob, 
 		j.AppID, j.Replica = set.app.ID, set.number
 	}
 	for _, o := range j.Volumes {
-		changeRecord(v, w, o.Name, "a backup has begun", func(o *muster.VolumeRecord) { o.AttemptedAt = &j.CreatedAt })
+		changeRecord(v, w, o.Name, "a backup has begun", func(o *model.VolumeRecord) { o.AttemptedAt = &j.CreatedAt })
 	}
 	return r.enqueue(v, w, j), nil
 }
 
 // lacksRestic returns why a node cannot use the repositories, or "".
-func lacksRestic(n *muster.Node) string {
-	if reason := lacking(n, []string{muster.FeatureVolumeTasks}); reason != "" {
+func lacksRestic(n *model.Node) string {
+	if reason := lacking(n, []string{model.FeatureVolumeTasks}); reason != "" {
 		return reason
 	}
-	if !slices.Contains(n.Features, muster.FeatureRestic) {
+	if !slices.Contains(n.Features, model.FeatureRestic) {
 		return "restic is not installed there; on Debian, run apt install restic"
 	}
 	return ""
 }
 
 // hookService returns a running replica that mounts the volumes of a backup, or "". It prefers the lowest number.
-func hookService(v View, j *muster.VolumeJob) muster.ServiceID {
-	var found *muster.Service
+func hookService(v View, j *model.VolumeJob) model.ServiceID {
+	var found *model.Service
 	for s := range v.ReplicasOf(j.AppID) {
 		i := v.AnyInstance(s.InstanceID)
-		runs := !isEnding(s, i) && s.Status == muster.ServiceRunning && s.Replica.Number > 0
-		all := runs && !slices.ContainsFunc(j.Volumes, func(o muster.JobVolume) bool { return !mounts(i, o.Name) })
+		runs := !isEnding(s, i) && s.Status == model.ServiceRunning && s.Replica.Number > 0
+		all := runs && !slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return !mounts(i, o.Name) })
 		if all && i.NodeUID == j.NodeUID && (found == nil || s.Replica.Number < found.Replica.Number) {
 			found = s
 		}
@@ -90,19 +90,19 @@ func hookService(v View, j *muster.VolumeJob) muster.ServiceID {
 }
 
 // noteResult records the backups that a task has found, in the records and in the job, which must be a copy.
-func noteResult(v View, w *Writes, j *muster.VolumeJob, result *muster.VolumeTaskResult) {
+func noteResult(v View, w *Writes, j *model.VolumeJob, result *model.VolumeTaskResult) {
 	j.Paused += time.Duration(result.PausedMs) * time.Millisecond
 	for k := range j.Volumes {
 		o := &j.Volumes[k]
-		at := slices.IndexFunc(result.Volumes, func(found muster.VolumeResult) bool { return found.Name == o.Name })
+		at := slices.IndexFunc(result.Volumes, func(found model.VolumeResult) bool { return found.Name == o.Name })
 		if at < 0 {
 			continue
 		}
 		found := result.Volumes[at]
-		changeRecord(v, w, o.Name, "its backups were listed", func(record *muster.VolumeRecord) {
-			known := map[string]muster.VolumeBackup{}
-			if j.Kind == muster.BackupJob {
-				known[found.Backup] = muster.VolumeBackup{VolumeID: o.VolumeID}
+		changeRecord(v, w, o.Name, "its backups were listed", func(record *model.VolumeRecord) {
+			known := map[string]model.VolumeBackup{}
+			if j.Kind == model.BackupJob {
+				known[found.Backup] = model.VolumeBackup{VolumeID: o.VolumeID}
 			}
 			for _, b := range record.Backups {
 				known[b.ID] = b
@@ -110,7 +110,7 @@ func noteResult(v View, w *Writes, j *muster.VolumeJob, result *muster.VolumeTas
 			record.Backups = nil
 			for _, b := range found.Backups {
 				b.At, b.Size = state.Stamp(b.At), max(b.Size, known[b.ID].Size)
-				if !muster.IsVolumeID(b.VolumeID) {
+				if !model.IsVolumeID(b.VolumeID) {
 					b.VolumeID = known[b.ID].VolumeID
 				}
 				if record.Backups = append(record.Backups, b); b.ID == found.Backup {
@@ -124,16 +124,16 @@ func noteResult(v View, w *Writes, j *muster.VolumeJob, result *muster.VolumeTas
 	}
 }
 
-func hasBackup(o *muster.VolumeRecord, id string) bool {
-	return slices.ContainsFunc(o.Backups, func(b muster.VolumeBackup) bool { return b.ID == id })
+func hasBackup(o *model.VolumeRecord, id string) bool {
+	return slices.ContainsFunc(o.Backups, func(b model.VolumeBackup) bool { return b.ID == id })
 }
 
 // noteBackup records how a backup has ended.
-func noteBackup(v View, w *Writes, j *muster.VolumeJob) {
+func noteBackup(v View, w *Writes, j *model.VolumeJob) {
 	for _, o := range j.Volumes {
-		changeRecord(v, w, o.Name, "a backup has "+string(j.Status), func(o *muster.VolumeRecord) {
+		changeRecord(v, w, o.Name, "a backup has "+string(j.Status), func(o *model.VolumeRecord) {
 			o.Failure = j.StatusReason
-			if j.Paused > 0 || j.Status == muster.JobSucceeded {
+			if j.Paused > 0 || j.Status == model.JobSucceeded {
 				o.Paused = j.Paused
 			}
 		})
@@ -143,14 +143,14 @@ func noteBackup(v View, w *Writes, j *muster.VolumeJob) {
 // ScheduleVolumeBackups sets the interval between the backups of a volume; 0: none. CONFLICT: it belongs to an app.
 func (r *Registry) ScheduleVolumeBackups(
 	ctx context.Context, name string, every time.Duration,
-) (*muster.VolumeRecord, int64, error) {
-	invalid := muster.CheckName("name", name)
+) (*model.VolumeRecord, int64, error) {
+	invalid := model.CheckName("name", name)
 	if invalid == nil {
-		invalid = muster.CheckBackupInterval("every", every)
+		invalid = model.CheckBackupInterval("every", every)
 	}
-	_, revision, err := r.orderJob(ctx, invalid, func(v View, w *Writes) (*muster.VolumeJob, error) {
+	_, revision, err := r.orderJob(ctx, invalid, func(v View, w *Writes) (*model.VolumeJob, error) {
 		if a := setOf(v, name).app; a != nil {
-			return nil, muster.Errorf(muster.Conflict, "the volume %s belongs to an app: run muster deploy %s "+
+			return nil, model.Errorf(model.Conflict, "the volume %s belongs to an app: run muster deploy %s "+
 				"--backup-every %s", name, pathOf(a), every)
 		}
 		if len(holders(v, name)) == 0 && (every > 0 || v.VolumeRecord(name) == nil) {
@@ -160,7 +160,7 @@ func (r *Registry) ScheduleVolumeBackups(
 			return nil, err
 		}
 		changeRecord(v, w, name, "its schedule was changed",
-			func(o *muster.VolumeRecord) { o.Every, o.App = every, "" })
+			func(o *model.VolumeRecord) { o.Every, o.App = every, "" })
 		return nil, nil
 	})
 	return r.View().VolumeRecord(name), revision, err
@@ -168,44 +168,44 @@ func (r *Registry) ScheduleVolumeBackups(
 
 // ScanVolumeBackups reads the list of a volume's backups from its repository, which may have backups that this server
 // does not know.
-func (r *Registry) ScanVolumeBackups(ctx context.Context, name string) (*muster.VolumeJob, int64, error) {
-	return r.orderJob(ctx, muster.CheckName("name", name), func(v View, w *Writes) (*muster.VolumeJob, error) {
+func (r *Registry) ScanVolumeBackups(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
+	return r.orderJob(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
 		if err := r.checkTarget(); err != nil {
 			return nil, err
 		}
-		n, err := resticNode(v, nil, func(*muster.Node) bool { return true })
+		n, err := resticNode(v, nil, func(*model.Node) bool { return true })
 		if err != nil {
 			return nil, err
 		}
-		j := r.newJob(v, muster.ScanJob, n, 0)
-		j.Volumes = []muster.JobVolume{{Name: name}}
+		j := r.newJob(v, model.ScanJob, n, 0)
+		j.Volumes = []model.JobVolume{{Name: name}}
 		return r.enqueue(v, w, j), nil
 	})
 }
 
 // resticNode returns the node with an id, or else a HEALTHY node that can use the repositories: a preferred one if
 // possible, and an empty one rather than a full or cordoned one.
-func resticNode(v View, id *string, preferred func(*muster.Node) bool) (*muster.Node, error) {
+func resticNode(v View, id *string, preferred func(*model.Node) bool) (*model.Node, error) {
 	if id != nil {
 		switch n := v.LiveNode(*id); {
 		case n == nil:
 			return nil, noNode(*id)
-		case n.Status != muster.Healthy:
-			return nil, muster.Errorf(muster.Conflict, "node %s is %s: choose another one", n.ID, n.Status)
+		case n.Status != model.Healthy:
+			return nil, model.Errorf(model.Conflict, "node %s is %s: choose another one", n.ID, n.Status)
 		case lacksRestic(n) != "":
-			return nil, muster.Errorf(muster.Conflict, "node %s: %s", n.ID, lacksRestic(n))
+			return nil, model.Errorf(model.Conflict, "node %s: %s", n.ID, lacksRestic(n))
 		default:
 			return n, nil
 		}
 	}
-	var nodes []*muster.Node
+	var nodes []*model.Node
 	for n := range v.EmptiestNodes() {
 		nodes = append(nodes, n)
 	}
 	nodes = slices.DeleteFunc(slices.AppendSeq(nodes, v.LiveNodes()),
-		func(n *muster.Node) bool { return n.Status != muster.Healthy || lacksRestic(n) != "" })
+		func(n *model.Node) bool { return n.Status != model.Healthy || lacksRestic(n) != "" })
 	if len(nodes) == 0 {
-		return nil, muster.Errorf(muster.NoCapacity, "no HEALTHY node has restic: on Debian, run apt install restic")
+		return nil, model.Errorf(model.NoCapacity, "no HEALTHY node has restic: on Debian, run apt install restic")
 	}
 	return nodes[max(slices.IndexFunc(nodes, preferred), 0)], nil
 }

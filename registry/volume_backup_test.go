@@ -8,47 +8,47 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // disks carries out the volume tasks of a farm's nodes. The content of a volume is a text.
 type disks struct {
-	volumes map[muster.NodeUID]map[string]string
-	backups map[string][]muster.VolumeBackup // by volume, newest first
-	content map[string]string                // by id of the backup
-	failure string                           // of all tasks that need the repositories
-	stalled muster.VolumeTaskKind            // tasks of this kind do not end
-	paused  time.Duration                    // by each backup
+	volumes map[model.NodeUID]map[string]string
+	backups map[string][]model.VolumeBackup // by volume, newest first
+	content map[string]string               // by id of the backup
+	failure string                          // of all tasks that need the repositories
+	stalled model.VolumeTaskKind            // tasks of this kind do not end
+	paused  time.Duration                   // by each backup
 }
 
 // work applies the assignments of a node, and completes its report.
-func (d *disks) work(wanted *muster.Assignments, in *muster.ReportInstancesInput) {
+func (d *disks) work(wanted *model.Assignments, in *model.ReportInstancesInput) {
 	if d.volumes[in.UID] == nil {
 		d.volumes[in.UID] = map[string]string{}
 	}
 	here, used := d.volumes[in.UID], map[string]bool{}
 	for _, i := range wanted.Instances {
 		for _, m := range i.Volumes {
-			if _, exists := here[m.Name]; i.Desired == muster.WantRunning && !exists {
+			if _, exists := here[m.Name]; i.Desired == model.WantRunning && !exists {
 				here[m.Name] = "empty"
 			}
-			used[m.Name] = used[m.Name] || i.Desired == muster.WantRunning
+			used[m.Name] = used[m.Name] || i.Desired == model.WantRunning
 		}
 	}
 	for _, name := range wanted.RemoveVolumes {
 		delete(here, name)
 	}
 	for _, t := range wanted.VolumeTasks {
-		if t.Kind != d.stalled && (t.Kind != muster.RenameTask || !used[t.Volumes[0].As]) {
+		if t.Kind != d.stalled && (t.Kind != model.RenameTask || !used[t.Volumes[0].As]) {
 			in.VolumeTasks = append(in.VolumeTasks, d.do(t, here))
 		}
 	}
 	in.Volumes = append([]string{}, slices.Sorted(maps.Keys(here))...)
 }
 
-func (d *disks) do(t *muster.VolumeTask, here map[string]string) muster.VolumeTaskResult {
-	result := muster.VolumeTaskResult{Job: t.Job, Kind: t.Kind}
-	if d.failure != "" && t.Kind != muster.RenameTask {
+func (d *disks) do(t *model.VolumeTask, here map[string]string) model.VolumeTaskResult {
+	result := model.VolumeTaskResult{Job: t.Job, Kind: t.Kind}
+	if d.failure != "" && t.Kind != model.RenameTask {
 		result.Failure = d.failure
 		return result
 	}
@@ -60,19 +60,19 @@ func (d *disks) do(t *muster.VolumeTask, here map[string]string) muster.VolumeTa
 	}
 	for _, o := range t.Volumes {
 		switch t.Kind {
-		case muster.RenameTask:
+		case model.RenameTask:
 			rename(o.As, o.KeptAs)
 			rename(o.Temporary, o.As)
 			continue
-		case muster.BackupTask:
+		case model.BackupTask:
 			result.PausedMs = int(d.paused.Milliseconds())
-			b := muster.VolumeBackup{ID: fmt.Sprintf("%08x", len(d.content)), At: t.Now}
-			d.backups[o.Name], d.content[b.ID] = append([]muster.VolumeBackup{b}, d.backups[o.Name]...), here[o.Name]
-		case muster.FetchTask:
+			b := model.VolumeBackup{ID: fmt.Sprintf("%08x", len(d.content)), At: t.Now}
+			d.backups[o.Name], d.content[b.ID] = append([]model.VolumeBackup{b}, d.backups[o.Name]...), here[o.Name]
+		case model.FetchTask:
 			here[o.Temporary] = d.content[d.backups[o.Name][0].ID]
 		}
 		result.Volumes = append(result.Volumes,
-			muster.VolumeResult{Name: o.Name, Backup: d.backups[o.Name][0].ID, Backups: d.backups[o.Name]})
+			model.VolumeResult{Name: o.Name, Backup: d.backups[o.Name][0].ID, Backups: d.backups[o.Name]})
 	}
 	return result
 }
@@ -96,10 +96,10 @@ func withData(t *testing.T, test func(*testing.T, *farm)) {
 			t.Fatal(err)
 		}
 		in := webApp(1)
-		in.Volumes = []muster.VolumeMount{{Name: "data", Path: "/data"}}
+		in.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
 		f.runs(in)
 		f.disks.volumes[f.nodes[0].UID]["data"] = "saved"
-		f.runs(muster.DeployAppInput{BackupSettings: muster.BackupSettings{BackupEvery: new(time.Hour)}})
+		f.runs(model.DeployAppInput{BackupSettings: model.BackupSettings{BackupEvery: new(time.Hour)}})
 		f.disks.volumes[f.nodes[0].UID]["data"] = "newer"
 		same(t, "the volumes", []string{"n1 data: newer"}, f.allVolumes())
 		test(t, f)
@@ -111,7 +111,7 @@ func (f *farm) lose(k int) {
 	f.pass(35 * time.Second)
 }
 
-func (f *farm) recover(in muster.RecoverAppInput) {
+func (f *farm) recover(in model.RecoverAppInput) {
 	f.t.Helper()
 	in.ID = "web"
 	if _, err := f.RecoverApp(ctx, in); err != nil {
@@ -133,7 +133,7 @@ func TestBackups_FollowTheScheduleAndAreVerified(t *testing.T) {
 		if test := o.Verification; len(o.Backups) != 1 || test == nil || !test.Checked || test.Backup != o.Backups[0].ID {
 			t.Fatalf("the record is %+v with %+v", o, test)
 		}
-		f.runs(muster.DeployAppInput{BackupSettings: muster.BackupSettings{BackupEvery: new(10 * time.Minute)}})
+		f.runs(model.DeployAppInput{BackupSettings: model.BackupSettings{BackupEvery: new(10 * time.Minute)}})
 		f.disks.failure = "the target is away"
 		f.pass(10 * time.Minute)
 		same(t, "the conditions", "VOLUME_BACKUP_LATE data: the target is away", f.conditionText())
@@ -154,17 +154,17 @@ func TestBackups_FollowTheScheduleAndAreVerified(t *testing.T) {
 }
 
 func TestRecoverApp_KeepsTheVolumeOfANodeThatReturns(t *testing.T) {
-	for name, stalled := range map[string]muster.VolumeTaskKind{"afterwards": "", "during the restore": muster.FetchTask} {
+	for name, stalled := range map[string]model.VolumeTaskKind{"afterwards": "", "during the restore": model.FetchTask} {
 		t.Run(name, func(t *testing.T) {
 			withData(t, func(t *testing.T, f *farm) {
 				f.lose(0)
 				f.disks.stalled = stalled
-				f.recover(muster.RecoverAppInput{})
+				f.recover(model.RecoverAppInput{})
 				clear(f.silent)
 				f.pass(20 * time.Second)
 				f.disks.stalled = ""
 				f.pass(20 * time.Second)
-				f.is(muster.AppRunning, "")
+				f.is(model.AppRunning, "")
 				same(t, "the places", []string{"web-1 n2"}, f.places())
 				same(t, "the volumes", []string{"n1 data.kept: newer", "n2 data: saved"}, f.allVolumes())
 			})
@@ -176,11 +176,11 @@ func TestRecoverApp_AfterAFailureTheOldVolumeCounts(t *testing.T) {
 	withData(t, func(t *testing.T, f *farm) {
 		f.lose(0)
 		f.disks.failure = "damaged"
-		f.recover(muster.RecoverAppInput{})
-		f.is(muster.AppDegraded, "muster app recover web")
+		f.recover(model.RecoverAppInput{})
+		f.is(model.AppDegraded, "muster app recover web")
 		clear(f.silent)
 		f.pass(30 * time.Second)
-		f.is(muster.AppRunning, "")
+		f.is(model.AppRunning, "")
 		same(t, "the volumes", []string{"n1 data: newer"}, f.allVolumes())
 	})
 }
@@ -190,14 +190,14 @@ func TestRecoverApp_TheSecondNodeIsLostToo(t *testing.T) {
 		f.add(1024)
 		f.add(1024) // so that the brake does not hold
 		f.lose(0)
-		f.disks.stalled = muster.RenameTask
-		f.recover(muster.RecoverAppInput{NodeID: new("n2")})
+		f.disks.stalled = model.RenameTask
+		f.recover(model.RecoverAppInput{NodeID: new("n2")})
 		f.lose(1)
 		f.disks.stalled = ""
-		f.recover(muster.RecoverAppInput{NodeID: new("n3")})
+		f.recover(model.RecoverAppInput{NodeID: new("n3")})
 		clear(f.silent)
 		f.pass(30 * time.Second)
-		f.is(muster.AppRunning, "")
+		f.is(model.AppRunning, "")
 		same(t, "the volumes", []string{"n1 data.kept: newer", "n3 data: saved"}, f.allVolumes())
 	})
 }
@@ -209,26 +209,26 @@ func TestApp_NeverStartsWithAnEmptyVolumeByItself(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.pass(2 * time.Minute)
-		f.is(muster.AppDegraded, "its volume data was on node n1, which has left the cluster")
+		f.is(model.AppDegraded, "its volume data was on node n1, which has left the cluster")
 		same(t, "the volumes", []string{"n1 data: newer"}, f.allVolumes())
-		f.recover(muster.RecoverAppInput{Empty: true})
-		f.is(muster.AppRunning, "")
+		f.recover(model.RecoverAppInput{Empty: true})
+		f.is(model.AppRunning, "")
 		same(t, "the volumes", []string{"n1 data: newer", "n2 data: empty"}, f.allVolumes())
 	})
 }
 
 func TestRecoverApp_Refusals(t *testing.T) {
 	withData(t, func(t *testing.T, f *farm) {
-		_, err := f.RecoverApp(ctx, muster.RecoverAppInput{ID: "web"})
-		wantCode(t, err, muster.Conflict)
+		_, err := f.RecoverApp(ctx, model.RecoverAppInput{ID: "web"})
+		wantCode(t, err, model.Conflict)
 		f.lose(0)
 		for _, id := range []string{"n2", "n3"} {
 			if _, _, err := f.CordonNode(ctx, id, ""); err != nil {
 				t.Fatal(err)
 			}
 		}
-		_, err = f.RecoverApp(ctx, muster.RecoverAppInput{ID: "web"})
-		wantCode(t, err, muster.NoCapacity)
+		_, err = f.RecoverApp(ctx, model.RecoverAppInput{ID: "web"})
+		wantCode(t, err, model.NoCapacity)
 		same(t, "the places", []string{"web-1 n1"}, f.places())
 	})
 }
@@ -236,18 +236,18 @@ func TestRecoverApp_Refusals(t *testing.T) {
 func TestApp_WaitsForAFormerReplicaWithItsVolume(t *testing.T) {
 	inFarm(t, []int{4096}, func(t *testing.T, f *farm) {
 		in := webApp(1)
-		in.Volumes = []muster.VolumeMount{{Name: "data", Path: "/data"}}
-		former, _, err := f.LaunchInstance(ctx, muster.LaunchInstanceInput{Name: "web-1", Type: muster.Nano, Image: "minimal", Volumes: in.Volumes})
+		in.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
+		former, _, err := f.LaunchInstance(ctx, model.LaunchInstanceInput{Name: "web-1", Type: model.Nano, Image: "minimal", Volumes: in.Volumes})
 		if err != nil {
 			t.Fatal(err)
 		}
 		f.deployApp(in)
 		f.pass(time.Minute)
-		f.is(muster.AppDeploying, "muster instance terminate "+string(former.ID))
+		f.is(model.AppDeploying, "muster instance terminate "+string(former.ID))
 		if _, _, err := f.TerminateInstance(ctx, former.ID); err != nil {
 			t.Fatal(err)
 		}
 		f.pass(10 * time.Second)
-		f.is(muster.AppRunning, "")
+		f.is(model.AppRunning, "")
 	})
 }

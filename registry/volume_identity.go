@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // hasVolumeIDs reports whether the agent of a node stores and checks the ids of volumes.
-func hasVolumeIDs(n *muster.Node) bool { return slices.Contains(n.Features, muster.FeatureVolumeIDs) }
+func hasVolumeIDs(n *model.Node) bool { return slices.Contains(n.Features, model.FeatureVolumeIDs) }
 
 // knownVolumes returns the names of a node's volumes, including the missing ones, sorted.
-func knownVolumes(n *muster.Node) []string {
+func knownVolumes(n *model.Node) []string {
 	names := slices.Clone(n.Volumes)
 	for _, o := range n.VolumeIdentities {
 		names = append(names, o.Name)
@@ -23,10 +23,10 @@ func knownVolumes(n *muster.Node) []string {
 // applyReportedVolumes returns a node with the volumes of a report, and whether they have changed. The caller writes
 // the node with writeNodeVolumes.
 func applyReportedVolumes(
-	v View, n *muster.Node, names []string, directories []muster.VolumeDirectory,
-) (*muster.Node, bool) {
+	v View, n *model.Node, names []string, directories []model.VolumeDirectory,
+) (*model.Node, bool) {
 	after, changed := reportedVolumes(n, names)
-	var identities []muster.VolumeIdentity
+	var identities []model.VolumeIdentity
 	if hasVolumeIDs(n) {
 		identities = reportedIdentities(v, n, after.Volumes, directories)
 	}
@@ -43,13 +43,13 @@ func applyReportedVolumes(
 
 // reportedIdentities returns the identities of a node's volumes after a report. listed is sorted.
 func reportedIdentities(
-	v View, n *muster.Node, listed []string, directories []muster.VolumeDirectory,
-) (out []muster.VolumeIdentity) {
+	v View, n *model.Node, listed []string, directories []model.VolumeDirectory,
+) (out []model.VolumeIdentity) {
 	all := expectedIdentities(v, n)
 	for _, d := range directories {
 		o := all[d.Name]
 		if isTemporary(v, d.Name) || o.ID != d.ID && isSupersededID(v, n, d.Name, o.ID) {
-			o = muster.VolumeIdentity{}
+			o = model.VolumeIdentity{}
 		}
 		o.ID = cmp.Or(o.ID, d.ID)
 		o.Found, o.Empty = d.ID, d.Empty
@@ -72,27 +72,27 @@ func reportedIdentities(
 	return out
 }
 
-func compareIdentities(a, b muster.VolumeIdentity) int { return strings.Compare(a.Name, b.Name) }
+func compareIdentities(a, b model.VolumeIdentity) int { return strings.Compare(a.Name, b.Name) }
 
 // expectedIdentities returns the stored identities of a node by name. It adds the volumes from before the node had
 // ids, because their disk may be missing at the very first report.
-func expectedIdentities(v View, n *muster.Node) map[string]muster.VolumeIdentity {
-	all := map[string]muster.VolumeIdentity{}
+func expectedIdentities(v View, n *model.Node) map[string]model.VolumeIdentity {
+	all := map[string]model.VolumeIdentity{}
 	for _, name := range n.Volumes {
-		all[name] = muster.VolumeIdentity{Used: true}
+		all[name] = model.VolumeIdentity{Used: true}
 	}
 	for i := range v.InstancesOn(n.UID) {
 		if len(i.Volumes) == 0 || !ran(i) || endsWith(v, i.ID) {
 			continue
 		}
 		for _, name := range volumeNames(i.Volumes) {
-			all[name] = muster.VolumeIdentity{Used: true}
+			all[name] = model.VolumeIdentity{Used: true}
 		}
 	}
 	if v.Allocation(n.UID).ReportSequence == 0 || !hasVolumeIDs(cmp.Or(v.NodeByUID(n.UID), n)) { // the first report
 		for o := range v.VolumeRecords() { // an older server has dropped the names of missing volumes
 			if o.Home == n.UID && restoreOf(v, o.Name) == nil {
-				all[o.Name] = muster.VolumeIdentity{Used: true}
+				all[o.Name] = model.VolumeIdentity{Used: true}
 			}
 		}
 	}
@@ -104,8 +104,8 @@ func expectedIdentities(v View, n *muster.Node) map[string]muster.VolumeIdentity
 
 // writeNodeVolumes writes a node whose volumes may have changed, and records it as the home of its replicas' volumes.
 // That happens in the same commit, so no replica writes to a volume of which the server could lose track.
-func writeNodeVolumes(v View, w *Writes, n *muster.Node, reason string) {
-	before := cmp.Or(v.NodeByUID(n.UID), &muster.Node{})
+func writeNodeVolumes(v View, w *Writes, n *model.Node, reason string) {
+	before := cmp.Or(v.NodeByUID(n.UID), &model.Node{})
 	if slices.Equal(before.VolumeIdentities, n.VolumeIdentities) {
 		w.Node(n, reason)
 	} else {
@@ -116,7 +116,7 @@ func writeNodeVolumes(v View, w *Writes, n *muster.Node, reason string) {
 			continue
 		}
 		w.Then(func(v View, w *Writes) error {
-			changeRecord(v, w, name, "its node has reported it", func(o *muster.VolumeRecord) {
+			changeRecord(v, w, name, "its node has reported it", func(o *model.VolumeRecord) {
 				for i := range volumeUsers(v, n.UID, name) {
 					if a := appOf(v, i); a != nil && !isAbandoned(v, i) && holds(v, n, name) {
 						o.Owner = cmp.Or(o.Owner, ownerOf(v, name), pathOf(a))
@@ -133,12 +133,12 @@ func writeNodeVolumes(v View, w *Writes, n *muster.Node, reason string) {
 }
 
 // updateHome sets the node and the id in the record of a volume, which must be a copy.
-func updateHome(v View, o *muster.VolumeRecord) {
+func updateHome(v View, o *model.VolumeRecord) {
 	if restoreOf(v, o.Name) != nil {
 		return
 	}
 	home := v.NodeByUID(o.Home)
-	if !holds(v, home, o.Name) || home.Status == muster.Removed || home.Forgotten {
+	if !holds(v, home, o.Name) || home.Status == model.Removed || home.Forgotten {
 		nodes := trueHolders(v, o.Name)
 		if len(nodes) == 0 {
 			return
@@ -150,7 +150,7 @@ func updateHome(v View, o *muster.VolumeRecord) {
 }
 
 // setIdentity replaces the identity of a volume on a node that has ids. The zero identity forgets a missing volume.
-func setIdentity(w *Writes, uid muster.NodeUID, o muster.VolumeIdentity, reason string) {
+func setIdentity(w *Writes, uid model.NodeUID, o model.VolumeIdentity, reason string) {
 	w.Then(func(v View, w *Writes) error {
 		n := v.NodeByUID(uid)
 		if n == nil || !hasVolumeIDs(n) || n.VolumeIdentity(o.Name) == o {
@@ -158,7 +158,7 @@ func setIdentity(w *Writes, uid muster.NodeUID, o muster.VolumeIdentity, reason 
 		}
 		n = n.Clone()
 		n.VolumeIdentities = slices.DeleteFunc(n.VolumeIdentities,
-			func(other muster.VolumeIdentity) bool { return other.Name == o.Name })
+			func(other model.VolumeIdentity) bool { return other.Name == o.Name })
 		if o.Used || slices.Contains(n.Volumes, o.Name) {
 			n.VolumeIdentities = append(n.VolumeIdentities, o)
 			slices.SortFunc(n.VolumeIdentities, compareIdentities)
@@ -169,7 +169,7 @@ func setIdentity(w *Writes, uid muster.NodeUID, o muster.VolumeIdentity, reason 
 }
 
 // foundIdentity returns the identity of whatever is in the place of a volume now.
-func foundIdentity(n *muster.Node, name string) muster.VolumeIdentity {
+func foundIdentity(n *model.Node, name string) model.VolumeIdentity {
 	o := n.VolumeIdentity(name)
 	o.ID = o.Found
 	o.Used = slices.Contains(n.Volumes, name) && !o.Empty
@@ -179,26 +179,26 @@ func foundIdentity(n *muster.Node, name string) muster.VolumeIdentity {
 
 // mayBeEmpty reports whether an empty directory can be a volume that has no id yet. Otherwise it is probably a mount
 // point without its disk.
-func mayBeEmpty(v View, o muster.VolumeIdentity) bool {
+func mayBeEmpty(v View, o model.VolumeIdentity) bool {
 	record := v.VolumeRecord(o.Name)
-	hasData := func(b muster.VolumeBackup) bool { return b.Size > 0 }
+	hasData := func(b model.VolumeBackup) bool { return b.Size > 0 }
 	return !o.HadFiles && (!o.Used || record == nil || !slices.ContainsFunc(record.Backups, hasData))
 }
 
 // isSupersededID reports whether a restore or recovery has given up the copy with this id, unless n is the new home.
-func isSupersededID(v View, n *muster.Node, name, id string) bool {
+func isSupersededID(v View, n *model.Node, name, id string) bool {
 	o := v.VolumeRecord(name)
 	return o != nil && o.Home != n.UID && slices.Contains(o.Superseded, id)
 }
 
 // isSuperseded reports whether the directory on a node is a copy that has to be renamed.
-func isSuperseded(v View, n *muster.Node, name string) bool {
+func isSuperseded(v View, n *model.Node, name string) bool {
 	return isSetAside(v, n.UID, name) || isSupersededID(v, n, name, n.VolumeIdentity(name).Found)
 }
 
 // volumeAssignments returns what a node has to know about the volumes that it has, or that its instances mount.
-func volumeAssignments(v View, n *muster.Node, instances []*muster.Assignment) []*muster.VolumeAssignment {
-	out := []*muster.VolumeAssignment{}
+func volumeAssignments(v View, n *model.Node, instances []*model.Assignment) []*model.VolumeAssignment {
+	out := []*model.VolumeAssignment{}
 	if !hasVolumeIDs(n) {
 		return out
 	}
@@ -208,7 +208,7 @@ func volumeAssignments(v View, n *muster.Node, instances []*muster.Assignment) [
 	}
 	for _, name := range sorted(names) {
 		if o := n.VolumeIdentity(name); !isTemporary(v, name) {
-			out = append(out, &muster.VolumeAssignment{
+			out = append(out, &model.VolumeAssignment{
 				Name:       name,
 				ID:         o.ID,
 				New:        !o.Used,
@@ -222,7 +222,7 @@ func volumeAssignments(v View, n *muster.Node, instances []*muster.Assignment) [
 
 // mustNotStart reports whether an instance could get an empty volume in place of one with data. An agent without ids
 // creates whatever is missing, and so does any agent for a replica whose volumes a recovery has given up.
-func mustNotStart(v View, n *muster.Node, i *muster.Instance) bool {
+func mustNotStart(v View, n *model.Node, i *model.Instance) bool {
 	return slices.ContainsFunc(volumeNames(i.Volumes), func(name string) bool {
 		o := v.VolumeRecord(name)
 		unguarded := !hasVolumeIDs(n) && o != nil && o.Home == n.UID

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // VolumeKeyKeeper is a Store that persists the key of volume backups. It is a secret, so it is not part of the state.
@@ -47,18 +47,18 @@ func (r *Registry) SetVolumeBackupKey(ctx context.Context, key string, replace b
 	if key == "" {
 		key = rand.Text()
 	}
-	if len(key) < minVolumeKey || muster.Printable(key, maxVolumeKey) != key {
-		return "", 0, muster.InvalidField("key", "it is not one line of %d to %d bytes", minVolumeKey, maxVolumeKey)
+	if len(key) < minVolumeKey || model.Printable(key, maxVolumeKey) != key {
+		return "", 0, model.InvalidField("key", "it is not one line of %d to %d bytes", minVolumeKey, maxVolumeKey)
 	}
 	store, ok := r.Store.(VolumeKeyKeeper)
 	if !ok {
-		return "", 0, muster.Errorf(muster.Unavailable, "this server cannot store a key")
+		return "", 0, model.Errorf(model.Unavailable, "this server cannot store a key")
 	}
 	r.volumeKey.changing.Lock()
 	defer r.volumeKey.changing.Unlock()
 	revision, err := r.mutate(ctx, func(View, *Writes) error { // first, so that there is no change without an audit
 		if have := r.volumeKey.get(); have != "" && have != key && !replace {
-			return muster.Errorf(muster.Conflict, "there is a key already, which its backups need: save it with "+
+			return model.Errorf(model.Conflict, "there is a key already, which its backups need: save it with "+
 				"muster volume key show, and then use --replace")
 		}
 		return nil
@@ -78,11 +78,11 @@ func (r *Registry) RevealVolumeBackupKey(ctx context.Context, reason string) (st
 	if err := wholeCluster(ctx); err != nil {
 		return "", 0, err
 	}
-	key, p := r.volumeKey.get(), muster.PrincipalOf(ctx)
+	key, p := r.volumeKey.get(), model.PrincipalOf(ctx)
 	p.Target = reason
-	revision, err := r.mutate(muster.WithPrincipal(ctx, p), func(View, *Writes) error {
+	revision, err := r.mutate(model.WithPrincipal(ctx, p), func(View, *Writes) error {
 		if key == "" {
-			return muster.Errorf(muster.NotFound, noVolumeKey)
+			return model.Errorf(model.NotFound, noVolumeKey)
 		}
 		return nil
 	})
@@ -96,10 +96,10 @@ const noVolumeKey = "there is no key for volume backups: run muster volume key c
 func (r *Registry) checkTarget() error {
 	switch {
 	case !r.HasVolumeTarget:
-		return muster.Errorf(muster.Conflict, "the server has no place for volume backups: start it with "+
+		return model.Errorf(model.Conflict, "the server has no place for volume backups: start it with "+
 			"--volume-backup-to DIRECTORY or s3://BUCKET/PREFIX")
 	case r.volumeKey.get() == "":
-		return muster.Errorf(muster.Conflict, noVolumeKey)
+		return model.Errorf(model.Conflict, noVolumeKey)
 	}
 	return nil
 }

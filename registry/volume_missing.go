@@ -5,53 +5,53 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // directoryStatus compares the directory on a node with the volume that this node had.
-func directoryStatus(v View, n *muster.Node, name string) muster.VolumeStatus {
+func directoryStatus(v View, n *model.Node, name string) model.VolumeStatus {
 	switch o := n.VolumeIdentity(name); {
 	case !o.Used:
-		return muster.VolumePresent
+		return model.VolumePresent
 	case !slices.Contains(n.Volumes, name):
-		return muster.VolumeMissing
+		return model.VolumeMissing
 	case o.Found != o.ID, o.Empty && !mayBeEmpty(v, o):
-		return muster.VolumeReplaced
+		return model.VolumeReplaced
 	}
-	return muster.VolumePresent
+	return model.VolumePresent
 }
 
 // volumeStatus is directoryStatus that also detects a directory which stands in for the lost volume of another node.
-func volumeStatus(v View, n *muster.Node, name string) muster.VolumeStatus {
+func volumeStatus(v View, n *model.Node, name string) model.VolumeStatus {
 	status := directoryStatus(v, n, name)
-	if status == muster.VolumePresent && isOtherVolume(v, n, name) && len(trueHolders(v, name)) == 0 {
-		return muster.VolumeReplaced
+	if status == model.VolumePresent && isOtherVolume(v, n, name) && len(trueHolders(v, name)) == 0 {
+		return model.VolumeReplaced
 	}
 	return status
 }
 
 // isOtherVolume reports whether a directory only shares its name with the volume that the record describes.
-func isOtherVolume(v View, n *muster.Node, name string) bool {
+func isOtherVolume(v View, n *model.Node, name string) bool {
 	o := v.VolumeRecord(name)
 	differs := o != nil && o.VolumeID != "" && hasVolumeIDs(n) && n.VolumeIdentity(name).Found != o.VolumeID
 	return differs || isSpareDirectory(v, n, name)
 }
 
 // isSpareDirectory reports whether a node has an unused, empty directory for a volume whose home is another node.
-func isSpareDirectory(v View, n *muster.Node, name string) bool {
+func isSpareDirectory(v View, n *model.Node, name string) bool {
 	here, o := n.VolumeIdentity(name), v.VolumeRecord(name)
 	return here.Empty && !here.Used && o != nil && o.Home != "" && o.Home != n.UID
 }
 
 // trueHolders returns the holders of a volume except for nodes with another volume of its name.
-func trueHolders(v View, name string) []*muster.Node {
-	return slices.DeleteFunc(holders(v, name), func(n *muster.Node) bool { return isOtherVolume(v, n, name) })
+func trueHolders(v View, name string) []*model.Node {
+	return slices.DeleteFunc(holders(v, name), func(n *model.Node) bool { return isOtherVolume(v, n, name) })
 }
 
 // missingText continues "the volume NAME" for a status other than PRESENT.
-func missingText(n *muster.Node, name string, status muster.VolumeStatus) string {
-	if status == muster.VolumeMissing {
+func missingText(n *model.Node, name string, status model.VolumeStatus) string {
+	if status == model.VolumeMissing {
 		return fmt.Sprintf("is missing on node %s: mount its disk there", n.ID)
 	}
 	kind := "another directory"
@@ -65,10 +65,10 @@ func missingText(n *muster.Node, name string, status muster.VolumeStatus) string
 // whereMissing returns missingText for a HEALTHY node that should have a volume, or "".
 func whereMissing(v View, name string) string {
 	for n := range v.LiveNodes() {
-		if o := n.VolumeIdentity(name); n.Status != muster.Healthy || !o.Used && !o.Empty || isSuperseded(v, n, name) {
+		if o := n.VolumeIdentity(name); n.Status != model.Healthy || !o.Used && !o.Empty || isSuperseded(v, n, name) {
 			continue
 		}
-		if status := volumeStatus(v, n, name); status != muster.VolumePresent {
+		if status := volumeStatus(v, n, name); status != model.VolumePresent {
 			return missingText(n, name, status)
 		}
 	}
@@ -76,9 +76,9 @@ func whereMissing(v View, name string) string {
 }
 
 // lackedVolume returns the reason against a node on which one of these volumes is missing, or "".
-func lackedVolume(v View, n *muster.Node, volumes []string) string {
+func lackedVolume(v View, n *model.Node, volumes []string) string {
 	for _, name := range volumes {
-		if status := directoryStatus(v, n, name); status != muster.VolumePresent {
+		if status := directoryStatus(v, n, name); status != model.VolumePresent {
 			return "the volume " + name + " " + missingText(n, name, status)
 		}
 	}
@@ -86,13 +86,13 @@ func lackedVolume(v View, n *muster.Node, volumes []string) string {
 }
 
 // missingVolumeConditions returns a condition for each missing volume of a node.
-func missingVolumeConditions(v View, n *muster.Node) (out []muster.NodeCondition) {
+func missingVolumeConditions(v View, n *model.Node) (out []model.NodeCondition) {
 	for _, o := range n.VolumeIdentities {
 		status := volumeStatus(v, n, o.Name)
-		if status == muster.VolumePresent || restoreOf(v, o.Name) != nil || isSuperseded(v, n, o.Name) {
+		if status == model.VolumePresent || restoreOf(v, o.Name) != nil || isSuperseded(v, n, o.Name) {
 			continue
 		}
-		c := muster.NodeCondition{Code: muster.MissingVolume, Object: o.Name}
+		c := model.NodeCondition{Code: model.MissingVolume, Object: o.Name}
 		c.Message = "the volume " + o.Name + " " + missingText(n, o.Name, status) + ". If the data is lost, "
 		if len(appMountsOf(v, o.Name, "")) > 0 {
 			c.Message += "run muster app recover for its app"
@@ -107,14 +107,14 @@ func missingVolumeConditions(v View, n *muster.Node) (out []muster.NodeCondition
 
 // AcceptVolume makes the directory that is in the place of a volume the volume. Apps that wait for it start.
 // CONFLICT: the volume is not REPLACED, or a job uses it.
-func (r *Registry) AcceptVolume(ctx context.Context, in muster.AcceptVolumeInput) (*muster.Volume, int64, error) {
+func (r *Registry) AcceptVolume(ctx context.Context, in model.AcceptVolumeInput) (*model.Volume, int64, error) {
 	if err := wholeCluster(ctx); err != nil {
 		return nil, 0, err
 	}
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
-	var out *muster.Volume
+	var out *model.Volume
 	revision, err := r.mutate(ctx, func(v View, w *Writes) error {
 		n, err := nodeOfVolume(v, in.Name, in.NodeID)
 		if err != nil {
@@ -126,18 +126,18 @@ func (r *Registry) AcceptVolume(ctx context.Context, in muster.AcceptVolumeInput
 		found := foundIdentity(n, in.Name)
 		reason := "a directory on " + string(n.ID) + " was accepted as the volume " + in.Name
 		setIdentity(w, n.UID, found, reason)
-		for other := range state.Where(storing(v), func(other *muster.Node) bool { return other.UID != n.UID }) {
-			if directoryStatus(v, other, in.Name) == muster.VolumeMissing {
-				setIdentity(w, other.UID, muster.VolumeIdentity{Name: in.Name}, reason)
+		for other := range state.Where(storing(v), func(other *model.Node) bool { return other.UID != n.UID }) {
+			if directoryStatus(v, other, in.Name) == model.VolumeMissing {
+				setIdentity(w, other.UID, model.VolumeIdentity{Name: in.Name}, reason)
 			}
 		}
-		changeRecord(v, w, in.Name, reason, func(o *muster.VolumeRecord) {
+		changeRecord(v, w, in.Name, reason, func(o *model.VolumeRecord) {
 			if o.Home != "" && len(trueHolders(v, in.Name)) == 0 {
 				o.Home, o.VolumeID = n.UID, found.ID
 			}
 			o.Superseded = slices.DeleteFunc(slices.Clone(o.Superseded), func(id string) bool { return id == found.ID })
 		})
-		out = &muster.Volume{Name: in.Name, NodeUID: n.UID, ID: found.ID, Status: muster.VolumePresent}
+		out = &model.Volume{Name: in.Name, NodeUID: n.UID, ID: found.ID, Status: model.VolumePresent}
 		return nil
 	})
 	if err != nil {
@@ -146,19 +146,19 @@ func (r *Registry) AcceptVolume(ctx context.Context, in muster.AcceptVolumeInput
 	return out, revision, nil
 }
 
-func checkAcceptable(v View, n *muster.Node, name string) error {
+func checkAcceptable(v View, n *model.Node, name string) error {
 	const delay = "A node reports a new directory within a few seconds"
 	switch status := volumeStatus(v, n, name); {
-	case n.Status != muster.Healthy:
-		return muster.Errorf(muster.Conflict, "node %s is %s, so its directories are unknown: wait for it",
+	case n.Status != model.Healthy:
+		return model.Errorf(model.Conflict, "node %s is %s, so its directories are unknown: wait for it",
 			n.ID, n.Status)
 	case restoreOf(v, name) != nil || jobUsing(v, n.UID, name) != nil:
-		return muster.Errorf(muster.Conflict, "a job uses the volume %s: see muster volume jobs", name)
-	case status == muster.VolumeMissing:
-		return muster.Errorf(muster.Conflict, "node %s has no directory volumes/%s to accept: mount its disk, or put "+
+		return model.Errorf(model.Conflict, "a job uses the volume %s: see muster volume jobs", name)
+	case status == model.VolumeMissing:
+		return model.Errorf(model.Conflict, "node %s has no directory volumes/%s to accept: mount its disk, or put "+
 			"the data there. %s", n.ID, name, delay)
-	case status == muster.VolumePresent:
-		return muster.Errorf(muster.Conflict, "node %s has the volume %s itself, so there is nothing to accept. %s",
+	case status == model.VolumePresent:
+		return model.Errorf(model.Conflict, "node %s has the volume %s itself, so there is nothing to accept. %s",
 			n.ID, name, delay)
 	}
 	return nil

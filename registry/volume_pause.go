@@ -3,13 +3,13 @@ package registry
 import (
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // pauseCondition returns VOLUME_BACKUP_SLOW, or nil.
-func pauseCondition(v View, now time.Time) *muster.Condition {
+func pauseCondition(v View, now time.Time) *model.Condition {
 	var texts []string
 	since := now
 	for _, p := range explain.LongPauses(v) {
@@ -21,9 +21,9 @@ func pauseCondition(v View, now time.Time) *muster.Condition {
 	if len(texts) == 0 {
 		return nil
 	}
-	return &muster.Condition{
-		Name:   muster.VolumeBackupSlow,
-		Status: muster.Holds,
+	return &model.Condition{
+		Name:   model.VolumeBackupSlow,
+		Status: model.Holds,
 		Since:  state.Stamp(since),
 		Reason: joinFirst(texts, "; "),
 	}

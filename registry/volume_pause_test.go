@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // backUpWithPause lets the first node report a backup that has paused its writers.
@@ -24,12 +24,12 @@ func TestBackups_WarnBeforeThePauseIsTooShort(t *testing.T) {
 		same(t, "the warning at half of the pause", false, warns())
 		f.backUpWithPause(24 * time.Second)
 		same(t, "the warning above", true, warns())
-		same(t, "the health", muster.ClusterHealthy, f.ClusterHealth().Status)
+		same(t, "the health", model.ClusterHealthy, f.ClusterHealth().Status)
 		remedies := f.WhyCluster(ctx).Problems[0].Remedies
 		same(t, "a remedy", "muster deploy web --backup-pause 0s --before-backup 'COMMAND'", remedies[0].Command)
 		same(t, "the other", "muster deploy web --backup-pause 1m12s", remedies[1].Command)
 		for _, pause := range []time.Duration{72 * time.Second, 0} {
-			f.runs(muster.DeployAppInput{BackupSettings: muster.BackupSettings{BackupPause: &pause}})
+			f.runs(model.DeployAppInput{BackupSettings: model.BackupSettings{BackupPause: &pause}})
 			same(t, "the warning after a remedy", false, warns())
 		}
 	})

@@ -4,24 +4,24 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // volumeReview compares the data that the replicas of an app see before and after a change.
 type volumeReview struct {
 	v             View
-	app           *muster.App // after the change
-	release       *muster.Release
+	app           *model.App // after the change
+	release       *model.Release
 	before, after []replicaMount
 
-	volumes  []muster.PlannedVolume
-	warnings []muster.Warning
+	volumes  []model.PlannedVolume
+	warnings []model.Warning
 	refusal  error // why the change must not be made
 }
 
 // replicaMount is a mount of the replica with a number; 0: of all replicas.
 type replicaMount struct {
-	muster.VolumeMount
+	model.VolumeMount
 	number int
 }
 
@@ -35,7 +35,7 @@ func (m replicaMount) isSame(other replicaMount) bool {
 }
 
 // replicaMounts returns the mounts of all replicas. An app without replicas keeps those of the first.
-func replicaMounts(a *muster.App, release *muster.Release) (all []replicaMount) {
+func replicaMounts(a *model.App, release *model.Release) (all []replicaMount) {
 	for _, m := range release.Spec.Volumes {
 		all = append(all, replicaMount{m, 0})
 	}
@@ -49,9 +49,9 @@ func replicaMounts(a *muster.App, release *muster.Release) (all []replicaMount) 
 
 // reviewVolumes returns what happens to the volumes of an app when it changes from before, which is nil for a new app,
 // to a with a release. v does not have the change yet.
-func reviewVolumes(v View, before, a *muster.App, release *muster.Release) *volumeReview {
+func reviewVolumes(v View, before, a *model.App, release *model.Release) *volumeReview {
 	c := &volumeReview{v: v, app: a, release: release, after: replicaMounts(a, release)}
-	c.volumes, c.warnings = []muster.PlannedVolume{}, []muster.Warning{}
+	c.volumes, c.warnings = []model.PlannedVolume{}, []model.Warning{}
 	if before != nil {
 		c.before = replicaMounts(before, v.Release(a.ID, cmp.Or(before.TargetRelease, before.LatestRelease)))
 	}
@@ -60,14 +60,14 @@ func reviewVolumes(v View, before, a *muster.App, release *muster.Release) *volu
 		c.warnOfHiding(m)
 	}
 	for _, path := range release.TemporaryVolumes {
-		c.addVolume(replicaMount{VolumeMount: muster.VolumeMount{Path: path}}, muster.UseTemporary, nil)
+		c.addVolume(replicaMount{VolumeMount: model.VolumeMount{Path: path}}, model.UseTemporary, nil)
 	}
 	warned := map[string]bool{} // by path: one replica stands for all
 	for _, m := range c.before {
 		if slices.ContainsFunc(c.after, m.isSame) || !c.exists(m) {
 			continue
 		}
-		c.addVolume(m, muster.UseLeftBehind, nil)
+		c.addVolume(m, model.UseLeftBehind, nil)
 		if scaledAway := m.number > max(a.Replicas, 1); !scaledAway && !warned[m.Path] {
 			warned[m.Path] = true
 			c.warnOfLeaving(m)
@@ -81,11 +81,11 @@ func reviewVolumes(v View, before, a *muster.App, release *muster.Release) *volu
 	return c
 }
 
-func (c *volumeReview) addVolume(m replicaMount, use muster.VolumeUse, sharedWith []string) {
-	o := muster.PlannedVolume{Path: m.Path, Volume: m.source(), Use: use}
+func (c *volumeReview) addVolume(m replicaMount, use model.VolumeUse, sharedWith []string) {
+	o := model.PlannedVolume{Path: m.Path, Volume: m.source(), Use: use}
 	o.SharedWith = append([]string{}, sharedWith...)
 	if m.number > 0 {
-		o.Replica = muster.ReplicaName(c.app.Name, m.number)
+		o.Replica = model.ReplicaName(c.app.Name, m.number)
 	}
 	c.volumes = append(c.volumes, o)
 }
@@ -95,13 +95,13 @@ func (c *volumeReview) exists(m replicaMount) bool {
 	if o := c.v.VolumeRecord(m.Name); m.Name == "" || o != nil && o.Home != "" || restoreOf(c.v, m.Name) != nil {
 		return true
 	}
-	return len(homes(c.v, &muster.Instance{Volumes: []muster.VolumeMount{m.VolumeMount}})) > 0
+	return len(homes(c.v, &model.Instance{Volumes: []model.VolumeMount{m.VolumeMount}})) > 0
 }
 
 // reviewMount adds a mount that the app has after the change.
 func (c *volumeReview) reviewMount(m replicaMount) {
 	if m.Name == "" {
-		c.addVolume(m, muster.UseKept, nil)
+		c.addVolume(m, model.UseKept, nil)
 		return
 	}
 	apps := appMountsOf(c.v, m.Name, c.app.ID)
@@ -109,18 +109,18 @@ func (c *volumeReview) reviewMount(m replicaMount) {
 	writers := appPaths(slices.DeleteFunc(slices.Clone(apps), func(other appMount) bool { return other.ReadOnly }))
 	for _, i := range c.otherInstances(m.Name) {
 		users = append(users, string(i.ID))
-		if slices.ContainsFunc(i.Volumes, func(o muster.VolumeMount) bool { return o.Name == m.Name && !o.ReadOnly }) {
+		if slices.ContainsFunc(i.Volumes, func(o model.VolumeMount) bool { return o.Name == m.Name && !o.ReadOnly }) {
 			writers = append(writers, string(i.ID))
 		}
 	}
 	severalReplicas := m.number == 0 && !m.ReadOnly && c.app.Replicas > 1
 	switch {
 	case !c.exists(m) && len(users) == 0:
-		c.addVolume(m, muster.UseNew, nil)
+		c.addVolume(m, model.UseNew, nil)
 	case len(users) > 0 || severalReplicas:
-		c.addVolume(m, muster.UseShared, users)
+		c.addVolume(m, model.UseShared, users)
 	default:
-		c.addVolume(m, muster.UseKept, nil)
+		c.addVolume(m, model.UseKept, nil)
 	}
 	if slices.Contains(c.release.SharedVolumes(), m.Name) {
 		return
@@ -133,13 +133,13 @@ func (c *volumeReview) reviewMount(m replicaMount) {
 }
 
 // otherInstances returns the instances outside of apps that mount a volume.
-func (c *volumeReview) otherInstances(name string) (found []*muster.Instance) {
+func (c *volumeReview) otherInstances(name string) (found []*model.Instance) {
 	for n := range storing(c.v) {
 		if !holds(c.v, n, name) {
 			continue
 		}
 		for i := range volumeUsers(c.v, n.UID, name) {
-			if replicaIn(c.v, i) == nil && i.Desired != muster.WantTerminated {
+			if replicaIn(c.v, i) == nil && i.Desired != model.WantTerminated {
 				found = append(found, i)
 			}
 		}
@@ -155,14 +155,14 @@ func (c *volumeReview) isNewAccess(m replicaMount) bool {
 
 // refuseSecondDatabase refuses a new writable mount of another project's volume at a path that both images declare.
 func (c *volumeReview) refuseSecondDatabase(m replicaMount, others []appMount) {
-	declares := func(r *muster.Release) bool { return r.OCI != nil && slices.Contains(r.OCI.Config.Volumes, m.Path) }
+	declares := func(r *model.Release) bool { return r.OCI != nil && slices.Contains(r.OCI.Config.Volumes, m.Path) }
 	if m.ReadOnly || !declares(c.release) || !c.isNewAccess(m) {
 		return
 	}
 	for _, other := range others {
 		owner := pathOf(other.app)
 		if other.app.Project != c.app.Project && declares(other.release) && owner == ownerOf(c.v, m.Name) {
-			c.refusal = muster.Errorf(muster.Conflict, "the volume %s belongs to %s, and both images keep their data "+
+			c.refusal = model.Errorf(model.Conflict, "the volume %s belongs to %s, and both images keep their data "+
 				"in %s, so two writers would destroy it: %s. If they can share it, %s",
 				m.Name, owner, m.Path, c.separateAdvice(m), sharedAdvice(m.VolumeMount))
 		}

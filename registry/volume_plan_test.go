@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -14,13 +14,13 @@ import (
 func withImages(t *testing.T, test func(*testing.T, *farm)) {
 	inFarm(t, []int{8192}, func(t *testing.T, f *farm) {
 		for k, name := range []string{"plain", "data", "data-db", "tmp"} {
-			config := muster.ImageConfig{Command: []string{"serve"}}
+			config := model.ImageConfig{Command: []string{"serve"}}
 			if k > 0 {
 				config.Volumes = []string{"/" + strings.ReplaceAll(name, "-", "/")}
 			}
-			_, _, err := f.PutImage(ctx, muster.Image{
+			_, _, err := f.PutImage(ctx, model.Image{
 				Name: name, Digest: "sha256:" + strings.Repeat(fmt.Sprint(k), 64),
-				OCI: &muster.OCIImage{Architectures: []string{"amd64", "arm64"}, Config: config},
+				OCI: &model.OCIImage{Architectures: []string{"amd64", "arm64"}, Config: config},
 			})
 			wantCode(t, err, "")
 		}
@@ -29,9 +29,9 @@ func withImages(t *testing.T, test func(*testing.T, *farm)) {
 }
 
 // appFrom reads "APP IMAGE WORD...". A word is a mount, x2 for two replicas, migrate, a temporary path, or a code.
-func appFrom(text string) muster.DeployAppInput {
+func appFrom(text string) model.DeployAppInput {
 	words := strings.Fields(text)
-	in := muster.DeployAppInput{Name: words[0], Replace: true}
+	in := model.DeployAppInput{Name: words[0], Replace: true}
 	if project, name, ok := strings.Cut(in.Name, "/"); ok {
 		in.Project, in.Name = project, name
 	}
@@ -44,7 +44,7 @@ func appFrom(text string) muster.DeployAppInput {
 			in.BeforeDeploy = []string{word}
 		case len(parts) > 2:
 			in.Volumes = append(in.Volumes,
-				muster.VolumeMount{Name: parts[0], Path: parts[1], ReadOnly: parts[2] == "ro", Shared: parts[2] == "shared"})
+				model.VolumeMount{Name: parts[0], Path: parts[1], ReadOnly: parts[2] == "ro", Shared: parts[2] == "shared"})
 		case word[0] == '/':
 			in.TemporaryVolumes = append(in.TemporaryVolumes, word)
 		default:
@@ -62,7 +62,7 @@ func (f *farm) deployText(text string) {
 	f.pass(15 * time.Second)
 }
 
-func outcomeText(volumes []muster.PlannedVolume, warnings []muster.Warning) string {
+func outcomeText(volumes []model.PlannedVolume, warnings []model.Warning) string {
 	var parts []string
 	for _, o := range volumes {
 		parts = append(parts, strings.Join(append([]string{o.Volume + ":" + o.Path, string(o.Use)}, o.SharedWith...), " "))
@@ -102,8 +102,8 @@ func TestPlanApp_NamesTheVolumeOfEachPath(t *testing.T) {
 				plan, planErr := f.PlanApp(ctx, appFrom(c.next))
 				d, err := f.DeployApp(ctx, appFrom(c.next))
 				if err != nil || planErr != nil {
-					wantCode(t, planErr, muster.Code(c.want))
-					wantCode(t, err, muster.Code(c.want))
+					wantCode(t, planErr, model.Code(c.want))
+					wantCode(t, err, model.Code(c.want))
 					return
 				}
 				same(t, "the plan", c.want, outcomeText(plan.Volumes, plan.Warnings))
@@ -117,16 +117,16 @@ func TestWarnings_OfOtherChanges(t *testing.T) {
 	withImages(t, func(t *testing.T, f *farm) {
 		f.deployText("db data-db")
 		f.deployText("db data")
-		d, err := f.RollbackApp(ctx, muster.RollbackAppInput{ID: "db"})
+		d, err := f.RollbackApp(ctx, model.RollbackAppInput{ID: "db"})
 		wantCode(t, err, "")
 		same(t, "the rollback", "db-1-data-db:/data/db KEPT, db-1-data:/data LEFT_BEHIND, VOLUME_LEFT_BEHIND", outcomeText(d.Volumes, d.Warnings))
 
 		f.deployText("web plain v:/v")
-		d, err = f.ScaleAppWithWarnings(ctx, muster.ScaleAppInput{ID: "web", Replicas: 2})
+		d, err = f.ScaleAppWithWarnings(ctx, model.ScaleAppInput{ID: "web", Replicas: 2})
 		wantCode(t, err, "")
 		same(t, "the scaling", "v:/v SHARED, VOLUME_SHARED", outcomeText(d.Volumes, d.Warnings))
 		f.deployText("web plain v:/v:shared")
-		d, err = f.ScaleAppWithWarnings(ctx, muster.ScaleAppInput{ID: "web", Replicas: 2})
+		d, err = f.ScaleAppWithWarnings(ctx, model.ScaleAppInput{ID: "web", Replicas: 2})
 		wantCode(t, err, "")
 		same(t, "after the acknowledgement", "v:/v SHARED", outcomeText(d.Volumes, d.Warnings))
 		same(t, "the release", 1, d.App.LatestRelease)
@@ -154,7 +154,7 @@ func TestBeforeDeploy_HasTheVolumeOfTheOnlyReplica(t *testing.T) {
 		f.deployText("db data migrate")
 		job := f.ReplicasOf(f.Seen(ctx).App("db"))[0]
 		same(t, "the service", "db-before-deploy", job.Name)
-		same(t, "its mounts", []muster.VolumeMount{{Name: "db-1-data", Path: "/data"}}, f.View().AnyInstance(job.InstanceID).Volumes)
+		same(t, "its mounts", []model.VolumeMount{{Name: "db-1-data", Path: "/data"}}, f.View().AnyInstance(job.InstanceID).Volumes)
 	})
 }
 
@@ -163,17 +163,17 @@ func TestVolume_BelongsToItsFirstAppAlsoWhileStopped(t *testing.T) {
 		f.deployText("older plain")
 		f.deployText("db plain v:/v")
 		f.deployText("older plain v:/v:shared")
-		for _, id := range []muster.AppID{"db", "older"} {
+		for _, id := range []model.AppID{"db", "older"} {
 			_, _, err := f.StopApp(ctx, id)
 			wantCode(t, err, "")
 		}
 		f.pass(15 * time.Second)
-		o := &muster.Volume{Name: "v"}
+		o := &model.Volume{Name: "v"}
 		same(t, "the owner", "db", f.Seen(ctx).VolumeOwner(o))
 		same(t, "the apps", []string{"older", "db"}, f.Seen(ctx).VolumeApps(o))
-		_, _, err := f.RemoveVolume(ctx, muster.RemoveVolumeInput{Name: "v"})
-		wantCode(t, err, muster.Conflict)
-		_, _, err = f.RemoveVolume(ctx, muster.RemoveVolumeInput{Name: "v", Force: true})
+		_, _, err := f.RemoveVolume(ctx, model.RemoveVolumeInput{Name: "v"})
+		wantCode(t, err, model.Conflict)
+		_, _, err = f.RemoveVolume(ctx, model.RemoveVolumeInput{Name: "v", Force: true})
 		wantCode(t, err, "")
 	})
 }

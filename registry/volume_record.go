@@ -8,14 +8,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 const recordEdge = "record:"
 
 // VolumeRecord returns the record of a volume, or nil. A key that is limited to some nodes sees none.
-func (s Seen) VolumeRecord(name string) *muster.VolumeRecord {
+func (s Seen) VolumeRecord(name string) *model.VolumeRecord {
 	if v := s.view(); v.Scope.All() {
 		return v.VolumeRecord(name)
 	}
@@ -23,7 +23,7 @@ func (s Seen) VolumeRecord(name string) *muster.VolumeRecord {
 }
 
 // VolumeRecords returns a page of the records in order of their name.
-func (s Seen) VolumeRecords(page muster.PageInput) (*muster.VolumeRecordConnection, error) {
+func (s Seen) VolumeRecords(page model.PageInput) (*model.VolumeRecordConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -33,21 +33,21 @@ func (s Seen) VolumeRecords(page muster.PageInput) (*muster.VolumeRecordConnecti
 		return nil, err
 	}
 	v := s.view()
-	all := state.Where(v.VolumeRecords(), func(*muster.VolumeRecord) bool { return v.Scope.All() })
-	key := func(o *muster.VolumeRecord) string { return recordEdge + o.Name }
-	past := state.Where(all, func(o *muster.VolumeRecord) bool { return o.Name > after })
+	all := state.Where(v.VolumeRecords(), func(*model.VolumeRecord) bool { return v.Scope.All() })
+	key := func(o *model.VolumeRecord) string { return recordEdge + o.Name }
+	past := state.Where(all, func(o *model.VolumeRecord) bool { return o.Name > after })
 	records, info := take(past, limit, after, key)
-	c := &muster.VolumeRecordConnection{PageInfo: info, Count: func() int { return count(all) }}
-	c.Edges = []*muster.VolumeRecordEdge{}
+	c := &model.VolumeRecordConnection{PageInfo: info, Count: func() int { return count(all) }}
+	c.Edges = []*model.VolumeRecordEdge{}
 	for _, o := range records {
-		c.Edges = append(c.Edges, &muster.VolumeRecordEdge{Cursor: edge(key(o)), Node: o})
+		c.Edges = append(c.Edges, &model.VolumeRecordEdge{Cursor: edge(key(o)), Node: o})
 	}
 	return c, nil
 }
 
 // VolumeRecordsOf returns the records of an app's volumes.
-func (r *Registry) VolumeRecordsOf(a *muster.App) []*muster.VolumeRecord {
-	v, records := r.View(), []*muster.VolumeRecord{}
+func (r *Registry) VolumeRecordsOf(a *model.App) []*model.VolumeRecord {
+	v, records := r.View(), []*model.VolumeRecord{}
 	for _, set := range volumeSets(v, a) {
 		for _, name := range set.backedUp {
 			if o := v.VolumeRecord(name); o != nil {
@@ -59,8 +59,8 @@ func (r *Registry) VolumeRecordsOf(a *muster.App) []*muster.VolumeRecord {
 }
 
 // changeRecord writes the record of a volume if change makes it differ. It deletes a record that has nothing to say.
-func changeRecord(v View, w *Writes, name, reason string, change func(*muster.VolumeRecord)) {
-	blank := &muster.VolumeRecord{Name: name}
+func changeRecord(v View, w *Writes, name, reason string, change func(*model.VolumeRecord)) {
+	blank := &model.VolumeRecord{Name: name}
 	before := cmp.Or(v.VolumeRecord(name), blank)
 	next := before.Clone()
 	change(next)
@@ -75,14 +75,14 @@ func changeRecord(v View, w *Writes, name, reason string, change func(*muster.Vo
 }
 
 // forgetVolume records that an operator has removed a volume. Its backups stay.
-func forgetVolume(v View, w *Writes, n *muster.Node, name string) {
+func forgetVolume(v View, w *Writes, n *model.Node, name string) {
 	for o := range v.VolumeRecords() {
-		changeRecord(v, w, o.Name, "the volume "+name+" was removed", func(o *muster.VolumeRecord) {
+		changeRecord(v, w, o.Name, "the volume "+name+" was removed", func(o *model.VolumeRecord) {
 			if o.Name == name && (o.Home == "" || o.Home == n.UID) {
 				o.Home, o.Every, o.Failure, o.App = "", 0, "", ""
 				o.VolumeID, o.Owner = "", ""
 			}
-			if k := slices.Index(o.Kept, muster.KeptVolume{Name: name, Node: n.ID}); k >= 0 {
+			if k := slices.Index(o.Kept, model.KeptVolume{Name: name, Node: n.ID}); k >= 0 {
 				o.Kept = slices.Delete(slices.Clone(o.Kept), k, k+1)
 			}
 		})
@@ -91,8 +91,8 @@ func forgetVolume(v View, w *Writes, n *muster.Node, name string) {
 
 // volumeSet has the volumes of a replica, which are backed up, verified and recovered together.
 type volumeSet struct {
-	app     *muster.App // nil: a single volume without an app
-	release *muster.Release
+	app     *model.App // nil: a single volume without an app
+	release *model.Release
 	number  int
 	mounted []string
 	// backedUp is mounted without the volumes that the first replica mounts too.
@@ -100,7 +100,7 @@ type volumeSet struct {
 }
 
 // volumeSets returns the sets of an app. It has one for each replica only if these have separate volumes.
-func volumeSets(v View, a *muster.App) (sets []volumeSet) {
+func volumeSets(v View, a *model.App) (sets []volumeSet) {
 	release := v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
 	if release == nil || !release.HasVolumes() {
 		return nil
@@ -117,7 +117,7 @@ func volumeSets(v View, a *muster.App) (sets []volumeSet) {
 	return sets
 }
 
-func volumeNames(mounts []muster.VolumeMount) (names []string) {
+func volumeNames(mounts []model.VolumeMount) (names []string) {
 	for _, m := range mounts {
 		if m.Name != "" {
 			names = append(names, m.Name)
@@ -140,14 +140,14 @@ func setOf(v View, name string) volumeSet {
 	return found
 }
 
-func pathOf(a *muster.App) string { return muster.AppPath(a.Project, a.Name) }
+func pathOf(a *model.App) string { return model.AppPath(a.Project, a.Name) }
 
 // policy returns how the set is backed up.
-func (s volumeSet) policy(v View) *muster.BackupPolicy {
+func (s volumeSet) policy(v View) *model.BackupPolicy {
 	if s.app != nil {
 		return s.app.Backup.Policy()
 	}
-	p := muster.BackupSettings{}.Policy()
+	p := model.BackupSettings{}.Policy()
 	if o := v.VolumeRecord(s.mounted[0]); o != nil {
 		p.Every = o.Every
 	}
@@ -155,18 +155,18 @@ func (s volumeSet) policy(v View) *muster.BackupPolicy {
 }
 
 // holders returns the nodes that have a volume, without copies that are about to be renamed.
-func holders(v View, name string) []*muster.Node {
+func holders(v View, name string) []*model.Node {
 	v.Scope = state.Scope{}
-	return slices.Collect(state.Where(storing(v), func(n *muster.Node) bool { return holds(v, n, name) }))
+	return slices.Collect(state.Where(storing(v), func(n *model.Node) bool { return holds(v, n, name) }))
 }
 
-func holds(v View, n *muster.Node, name string) bool {
-	return n != nil && n.HasVolume(name) && directoryStatus(v, n, name) == muster.VolumePresent &&
+func holds(v View, n *model.Node, name string) bool {
+	return n != nil && n.HasVolume(name) && directoryStatus(v, n, name) == model.VolumePresent &&
 		!isSuperseded(v, n, name) && !isSpareDirectory(v, n, name)
 }
 
 // awaitedVolume returns why a new replica cannot have one of its volumes on any node, or "".
-func awaitedVolume(v View, a *muster.App, i *muster.Instance) string {
+func awaitedVolume(v View, a *model.App, i *model.Instance) string {
 	for _, name := range volumeNames(i.Volumes) {
 		if j := restoreOf(v, name); j != nil {
 			return fmt.Sprintf("its volume %s is being restored on %s (%s)", name, j.Node, j.ID)
@@ -182,7 +182,7 @@ func awaitedVolume(v View, a *muster.App, i *muster.Instance) string {
 // whereLost says what has happened to a volume that exists or has existed, and is on no HEALTHY node; otherwise "".
 func whereLost(v View, name string) string {
 	nodes := trueHolders(v, name)
-	if slices.ContainsFunc(nodes, func(n *muster.Node) bool { return n.Status == muster.Healthy }) {
+	if slices.ContainsFunc(nodes, func(n *model.Node) bool { return n.Status == model.Healthy }) {
 		return ""
 	}
 	if len(nodes) > 0 {
@@ -209,26 +209,26 @@ func whereLost(v View, name string) string {
 const lateAfter = 10 * time.Minute
 
 // volumeConditions returns the conditions about the scheduled backups of volumes.
-func volumeConditions(v View, now time.Time) (out []*muster.Condition) {
-	reasons, since := map[muster.ConditionName][]string{}, map[muster.ConditionName]time.Time{}
-	add := func(name muster.ConditionName, o *muster.VolumeRecord, at time.Time, reason string) {
+func volumeConditions(v View, now time.Time) (out []*model.Condition) {
+	reasons, since := map[model.ConditionName][]string{}, map[model.ConditionName]time.Time{}
+	add := func(name model.ConditionName, o *model.VolumeRecord, at time.Time, reason string) {
 		reasons[name] = append(reasons[name], o.Name+": "+reason)
 		if len(reasons[name]) == 1 || at.Before(since[name]) {
 			since[name] = at
 		}
 	}
-	for o := range state.Where(v.VolumeRecords(), func(o *muster.VolumeRecord) bool { return o.Every > 0 }) {
+	for o := range state.Where(v.VolumeRecords(), func(o *model.VolumeRecord) bool { return o.Every > 0 }) {
 		if o.Failure != "" {
-			add(muster.VolumeBackupLate, o, *cmp.Or(o.AttemptedAt, &now), o.Failure)
+			add(model.VolumeBackupLate, o, *cmp.Or(o.AttemptedAt, &now), o.Failure)
 		} else if len(o.Backups) > 0 && now.Sub(o.Backups[0].At) > 2*o.Every+lateAfter {
 			at := o.Backups[0].At
-			add(muster.VolumeBackupLate, o, at.Add(o.Every), "its newest backup is from "+at.Format(time.RFC3339))
+			add(model.VolumeBackupLate, o, at.Add(o.Every), "its newest backup is from "+at.Format(time.RFC3339))
 		}
 		if test := o.Verification; test != nil && !test.Restorable {
-			add(muster.VolumeBackupUnverified, o, test.At, test.Reason)
+			add(model.VolumeBackupUnverified, o, test.At, test.Reason)
 		}
 	}
-	for _, name := range []muster.ConditionName{muster.VolumeBackupLate, muster.VolumeBackupUnverified} {
+	for _, name := range []model.ConditionName{model.VolumeBackupLate, model.VolumeBackupUnverified} {
 		const named = 3
 		if texts := reasons[name]; len(texts) > 0 {
 			if more := len(texts) - named; more > 0 {
@@ -237,8 +237,8 @@ func volumeConditions(v View, now time.Time) (out []*muster.Condition) {
 			if !v.Scope.All() {
 				texts = []string{"the backups of some volumes need attention"}
 			}
-			out = append(out, &muster.Condition{
-				Name: name, Status: muster.Holds, Since: state.Stamp(since[name]), Reason: strings.Join(texts, "; "),
+			out = append(out, &model.Condition{
+				Name: name, Status: model.Holds, Since: state.Stamp(since[name]), Reason: strings.Join(texts, "; "),
 			})
 		}
 	}

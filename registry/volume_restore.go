@@ -7,27 +7,27 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // RestoreVolume restores a backup as a volume. Volumes that have its name are renamed and kept, on every node. No
 // instance can be launched with the volume meanwhile. Without As and Alone, the volumes that were backed up together
 // with it are restored too. CONFLICT: an instance uses one of them.
-func (r *Registry) RestoreVolume(ctx context.Context, in muster.RestoreVolumeInput) (*muster.VolumeJob, int64, error) {
-	return r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (*muster.VolumeJob, error) {
+func (r *Registry) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (*model.VolumeJob, int64, error) {
+	return r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (*model.VolumeJob, error) {
 		name := cmp.Or(in.As, in.Name)
 		if err := cmp.Or(r.checkTarget(), checkUnused(v, name)); err != nil {
 			return nil, err
 		}
-		n, err := resticNode(v, in.NodeID, func(n *muster.Node) bool {
-			return holds(v, n, name) || directoryStatus(v, n, name) != muster.VolumePresent
+		n, err := resticNode(v, in.NodeID, func(n *model.Node) bool {
+			return holds(v, n, name) || directoryStatus(v, n, name) != model.VolumePresent
 		})
 		if err != nil {
 			return nil, err
 		}
-		j := r.newJob(v, muster.RestoreJob, n, 0)
-		j.Volumes = []muster.JobVolume{{Name: in.Name, Backup: in.Backup, As: name}}
+		j := r.newJob(v, model.RestoreJob, n, 0)
+		j.Volumes = []model.JobVolume{{Name: in.Name, Backup: in.Backup, As: name}}
 		if name == in.Name && !in.Alone {
 			j.Volumes = append(j.Volumes, backedUpWith(v, setOf(v, name), name, in.Backup)...)
 		}
@@ -42,14 +42,14 @@ func (r *Registry) RestoreVolume(ctx context.Context, in muster.RestoreVolumeInp
 
 // backedUpWith returns the other volumes of a set that have a backup of the same moment as a backup of one volume. With
 // an empty id, any backup counts, and the node chooses the newest moment that is complete.
-func backedUpWith(v View, set volumeSet, name, id string) (others []muster.JobVolume) {
+func backedUpWith(v View, set volumeSet, name, id string) (others []model.JobVolume) {
 	for _, other := range set.backedUp {
 		for _, b := range backupsOf(v, other) {
-			matches := func(own muster.VolumeBackup) bool { return own.At.Equal(b.At) && (id == "" || own.ID == id) }
+			matches := func(own model.VolumeBackup) bool { return own.At.Equal(b.At) && (id == "" || own.ID == id) }
 			if other == name || !slices.ContainsFunc(backupsOf(v, name), matches) {
 				continue
 			}
-			o := muster.JobVolume{Name: other, As: other}
+			o := model.JobVolume{Name: other, As: other}
 			if id != "" {
 				o.Backup = b.ID
 			}
@@ -60,7 +60,7 @@ func backedUpWith(v View, set volumeSet, name, id string) (others []muster.JobVo
 	return others
 }
 
-func backupsOf(v View, name string) []muster.VolumeBackup {
+func backupsOf(v View, name string) []model.VolumeBackup {
 	if o := v.VolumeRecord(name); o != nil {
 		return o.Backups
 	}
@@ -72,13 +72,13 @@ func checkUnused(v View, name string) error {
 	for n := range storing(v) {
 		for i := range volumeUsers(v, n.UID, name) {
 			s := replicaIn(v, i)
-			switch ending := i.Desired == muster.WantTerminated || endsWith(v, i.ID); {
-			case ending && n.Status != muster.Healthy, isSetAside(v, n.UID, name):
+			switch ending := i.Desired == model.WantTerminated || endsWith(v, i.ID); {
+			case ending && n.Status != model.Healthy, isSetAside(v, n.UID, name):
 			case s != nil && !ending:
-				return muster.Errorf(muster.Conflict, "the volume %s is used by %s: run muster app stop %s --wait "+
+				return model.Errorf(model.Conflict, "the volume %s is used by %s: run muster app stop %s --wait "+
 					"first, or restore under another name with --as", name, s.Name, pathOf(v.App(s.Replica.AppID)))
 			default:
-				return muster.Errorf(muster.Conflict, "the volume %s is used by instance %s: wait until that is "+
+				return model.Errorf(model.Conflict, "the volume %s is used by instance %s: wait until that is "+
 					"TERMINATED, or restore under another name with --as", name, i.ID)
 			}
 		}
@@ -87,7 +87,7 @@ func checkUnused(v View, name string) error {
 }
 
 // restore enqueues new restores. They supersede unfinished restores on lost nodes.
-func (r *Registry) restore(v View, w *Writes, jobs ...*muster.VolumeJob) error {
+func (r *Registry) restore(v View, w *Writes, jobs ...*model.VolumeJob) error {
 	for _, j := range jobs {
 		if err := r.prepareRestore(v, j); err != nil {
 			return err
@@ -105,24 +105,24 @@ func (r *Registry) restore(v View, w *Writes, jobs ...*muster.VolumeJob) error {
 }
 
 // prepareRestore names the temporary and the kept volumes of a new restore, unless it conflicts with another job.
-func (r *Registry) prepareRestore(v View, j *muster.VolumeJob) error {
-	if len(j.Volumes) > muster.MaxJobVolumes {
-		return muster.Errorf(muster.Limit, "%d volumes are more than the %d that one job restores: restore them one "+
-			"by one with muster volume restore", len(j.Volumes), muster.MaxJobVolumes)
+func (r *Registry) prepareRestore(v View, j *model.VolumeJob) error {
+	if len(j.Volumes) > model.MaxJobVolumes {
+		return model.Errorf(model.Limit, "%d volumes are more than the %d that one job restores: restore them one "+
+			"by one with muster volume restore", len(j.Volumes), model.MaxJobVolumes)
 	}
 	for k := range j.Volumes {
 		o := &j.Volumes[k]
 		o.Temporary, o.KeptAs = temporaryName(v, j, k), r.keptName(o.As, j.ID)
 		if isSetAside(v, j.NodeUID, o.As) {
-			return muster.Errorf(muster.Conflict, "node %s has yet to rename its old volume %s: see muster volume "+
+			return model.Errorf(model.Conflict, "node %s has yet to rename its old volume %s: see muster volume "+
 				"jobs, or choose another node", j.Node, o.As)
 		}
 		other := restoreOf(v, o.As)
 		if other == nil {
 			continue
 		}
-		if n := v.NodeByUID(other.NodeUID); n != nil && n.Status == muster.Healthy {
-			return muster.Errorf(muster.Conflict, "the volume %s is being restored by %s: wait for that, or cancel it",
+		if n := v.NodeByUID(other.NodeUID); n != nil && n.Status == model.Healthy {
+			return model.Errorf(model.Conflict, "the volume %s is being restored by %s: wait for that, or cancel it",
 				o.As, other.ID)
 		}
 	}
@@ -135,7 +135,7 @@ func (r *Registry) supersede(v View, w *Writes, id, by string) error {
 		r.endJob(v, w, j.Clone(), "its node is lost, and "+by+" supersedes it")
 		for _, o := range j.Volumes {
 			// Without an id, because either the former or the restored volume may have the name.
-			r.setAside(w, j.NodeUID, muster.JobVolume{As: o.As, KeptAs: r.keptName(o.As, by)})
+			r.setAside(w, j.NodeUID, model.JobVolume{As: o.As, KeptAs: r.keptName(o.As, by)})
 		}
 	}
 	return nil
@@ -146,20 +146,20 @@ func temporaryPrefix(v View) string { return "muster-" + state.ShortID(v.Meta().
 
 func isTemporary(v View, name string) bool { return strings.HasPrefix(name, temporaryPrefix(v)) }
 
-func temporaryName(v View, j *muster.VolumeJob, k int) string {
+func temporaryName(v View, j *model.VolumeJob, k int) string {
 	return fmt.Sprintf("%s%d-%d", temporaryPrefix(v), state.SequenceNumber(j.ID), k+1)
 }
 
 // keptName returns the name for a volume that a restore replaces, such as db.kept-20260102-7.
 func (r *Registry) keptName(name, job string) string {
 	suffix := ".kept-" + r.opts.Now().UTC().Format("20060102") + strings.TrimPrefix(job, "job")
-	return name[:min(len(name), muster.MaxNameBytes-len(suffix))] + suffix
+	return name[:min(len(name), model.MaxNameBytes-len(suffix))] + suffix
 }
 
 // install gives the downloaded volumes of a job, which must be a copy, their names. From now on they are the only ones
 // with these names.
-func (r *Registry) install(v View, w *Writes, j *muster.VolumeJob) {
-	j.Task, j.StatusReason = muster.RenameTask, "putting the volume in place"
+func (r *Registry) install(v View, w *Writes, j *model.VolumeJob) {
+	j.Task, j.StatusReason = model.RenameTask, "putting the volume in place"
 	w.VolumeJob(j, j.StatusReason)
 	for _, o := range j.Volumes {
 		r.replaceCopies(v, w, o, j.NodeUID)
@@ -168,7 +168,7 @@ func (r *Registry) install(v View, w *Writes, j *muster.VolumeJob) {
 
 // adoptRestored gives a node the identities of the volumes that a restore has put in place. It returns why the restore
 // has failed, or "".
-func adoptRestored(v View, w *Writes, j *muster.VolumeJob) (failure string) {
+func adoptRestored(v View, w *Writes, j *model.VolumeJob) (failure string) {
 	n := v.NodeByUID(j.NodeUID)
 	for _, o := range j.Volumes {
 		identity := foundIdentity(n, o.As)
@@ -185,8 +185,8 @@ func adoptRestored(v View, w *Writes, j *muster.VolumeJob) (failure string) {
 const maxSuperseded = 32
 
 // replaceCopies makes a node the home of a volume; empty: it has none. The copies on other nodes are set aside.
-func (r *Registry) replaceCopies(v View, w *Writes, o muster.JobVolume, home muster.NodeUID) {
-	var kept []muster.KeptVolume
+func (r *Registry) replaceCopies(v View, w *Writes, o model.JobVolume, home model.NodeUID) {
+	var kept []model.KeptVolume
 	var former []string
 	id := ""
 	for n := range v.Nodes() { // also removed ones, which can return after they are forgotten
@@ -195,7 +195,7 @@ func (r *Registry) replaceCopies(v View, w *Writes, o muster.JobVolume, home mus
 		// An empty directory without an id may be a mount point, and has nothing to keep.
 		renames := n.HasVolume(o.As) && !isSetAside(v, n.UID, o.As) && (!found.Empty || n.UID == home)
 		if renames {
-			kept = append(kept, muster.KeptVolume{Name: o.KeptAs, Node: n.ID})
+			kept = append(kept, model.KeptVolume{Name: o.KeptAs, Node: n.ID})
 		}
 		if n.UID == home {
 			id = n.VolumeIdentity(o.Temporary).Found
@@ -203,11 +203,11 @@ func (r *Registry) replaceCopies(v View, w *Writes, o muster.JobVolume, home mus
 		}
 		setIdentity(w, n.UID, found, "its volume "+o.As+" was given up")
 		if renames {
-			r.setAside(w, n.UID, muster.JobVolume{As: o.As, KeptAs: o.KeptAs, VolumeID: found.ID})
+			r.setAside(w, n.UID, model.JobVolume{As: o.As, KeptAs: o.KeptAs, VolumeID: found.ID})
 		}
 	}
 	w.Then(func(v View, w *Writes) error {
-		changeRecord(v, w, o.As, "the volume was replaced", func(record *muster.VolumeRecord) {
+		changeRecord(v, w, o.As, "the volume was replaced", func(record *model.VolumeRecord) {
 			all := slices.Clone(record.Superseded)
 			for _, old := range append(former, record.VolumeID) {
 				if old != "" && !slices.Contains(all, old) {
@@ -224,12 +224,12 @@ func (r *Registry) replaceCopies(v View, w *Writes, o muster.JobVolume, home mus
 }
 
 // setAside orders a node to rename a volume, however long it stays away.
-func (r *Registry) setAside(w *Writes, uid muster.NodeUID, o muster.JobVolume) {
+func (r *Registry) setAside(w *Writes, uid model.NodeUID, o model.JobVolume) {
 	o.Name = o.As
 	w.Then(func(v View, w *Writes) error {
 		if n := v.NodeByUID(uid); n != nil && !isSetAside(v, uid, o.As) {
-			j := r.newJob(v, muster.SetAsideJob, n, 0)
-			j.Volumes = []muster.JobVolume{o}
+			j := r.newJob(v, model.SetAsideJob, n, 0)
+			j.Volumes = []model.JobVolume{o}
 			r.startJob(v, w, j)
 		}
 		return nil
@@ -237,9 +237,9 @@ func (r *Registry) setAside(w *Writes, uid muster.NodeUID, o muster.JobVolume) {
 }
 
 // isSetAside reports whether a node has yet to rename its volume, which counts as gone.
-func isSetAside(v View, uid muster.NodeUID, name string) bool {
+func isSetAside(v View, uid model.NodeUID, name string) bool {
 	for j := range v.OpenVolumeJobs() {
-		if j.Kind == muster.SetAsideJob && j.NodeUID == uid && hasVolume(j, name) {
+		if j.Kind == model.SetAsideJob && j.NodeUID == uid && hasVolume(j, name) {
 			return true
 		}
 	}
@@ -247,7 +247,7 @@ func isSetAside(v View, uid muster.NodeUID, name string) bool {
 }
 
 // renaming returns the reason against a node that has yet to rename one of these volumes, or "".
-func renaming(v View, n *muster.Node, volumes []string) string {
+func renaming(v View, n *model.Node, volumes []string) string {
 	for _, name := range volumes {
 		if isSuperseded(v, n, name) {
 			return fmt.Sprintf("it has yet to rename its old volume %q", name)
@@ -257,10 +257,10 @@ func renaming(v View, n *muster.Node, volumes []string) string {
 }
 
 // jobUsing returns a job that reads, writes or renames a volume on a node, or nil.
-func jobUsing(v View, uid muster.NodeUID, name string) *muster.VolumeJob {
+func jobUsing(v View, uid model.NodeUID, name string) *model.VolumeJob {
 	for j := range v.OpenVolumeJobs() {
-		uses := func(o muster.JobVolume) bool {
-			return o.As == name || o.Temporary == name || o.Name == name && j.Kind == muster.BackupJob
+		uses := func(o model.JobVolume) bool {
+			return o.As == name || o.Temporary == name || o.Name == name && j.Kind == model.BackupJob
 		}
 		if j.NodeUID == uid && slices.ContainsFunc(j.Volumes, uses) {
 			return j
@@ -270,10 +270,10 @@ func jobUsing(v View, uid muster.NodeUID, name string) *muster.VolumeJob {
 }
 
 // restoreOf returns the job that restores a volume under this name, or nil.
-func restoreOf(v View, name string) *muster.VolumeJob {
+func restoreOf(v View, name string) *model.VolumeJob {
 	for j := range v.OpenVolumeJobs() {
-		as := func(o muster.JobVolume) bool { return o.As == name }
-		if j.Kind == muster.RestoreJob && slices.ContainsFunc(j.Volumes, as) {
+		as := func(o model.JobVolume) bool { return o.As == name }
+		if j.Kind == model.RestoreJob && slices.ContainsFunc(j.Volumes, as) {
 			return j
 		}
 	}
@@ -281,9 +281,9 @@ func restoreOf(v View, name string) *muster.VolumeJob {
 }
 
 // isRecovering reports whether volumes of an app are being restored for it.
-func isRecovering(v View, a *muster.App) bool {
+func isRecovering(v View, a *model.App) bool {
 	for j := range v.OpenVolumeJobs() {
-		if j.Kind == muster.RestoreJob && j.AppID == a.ID {
+		if j.Kind == model.RestoreJob && j.AppID == a.ID {
 			return true
 		}
 	}

@@ -5,20 +5,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestRestore_TakesTheVolumesOfOneBackupTogether(t *testing.T) {
 	// The backups 0 and 1 are of one moment, and so are 2 and 3.
 	for name, c := range map[string]struct {
-		restore *muster.RestoreVolumeInput // nil: wal is lost, and the app is recovered
+		restore *model.RestoreVolumeInput // nil: wal is lost, and the app is recovered
 		backup  string
 		want    []string
 	}{
-		"the newest":        {&muster.RestoreVolumeInput{Name: "wal"}, "", []string{"data ", "wal "}},
-		"an older one":      {&muster.RestoreVolumeInput{Name: "wal", Backup: "00000001"}, "", []string{"data 00000000", "wal 00000001"}},
-		"alone":             {&muster.RestoreVolumeInput{Name: "wal", Alone: true}, "", []string{"wal "}},
-		"as a copy":         {&muster.RestoreVolumeInput{Name: "wal", As: "copy"}, "", []string{"wal "}},
+		"the newest":        {&model.RestoreVolumeInput{Name: "wal"}, "", []string{"data ", "wal "}},
+		"an older one":      {&model.RestoreVolumeInput{Name: "wal", Backup: "00000001"}, "", []string{"data 00000000", "wal 00000001"}},
+		"alone":             {&model.RestoreVolumeInput{Name: "wal", Alone: true}, "", []string{"wal "}},
+		"as a copy":         {&model.RestoreVolumeInput{Name: "wal", As: "copy"}, "", []string{"wal "}},
 		"a recovery":        {nil, "", []string{"data ", "wal "}},
 		"an older recovery": {nil, "00000000", []string{"data 00000000", "wal 00000001"}},
 	} {
@@ -34,7 +34,7 @@ func TestRestore_TakesTheVolumesOfOneBackupTogether(t *testing.T) {
 				} else {
 					delete(f.disks.volumes[f.nodes[0].UID], "wal")
 					f.reportAll()
-					_, err = f.RecoverApp(ctx, muster.RecoverAppInput{ID: "web", Backup: c.backup})
+					_, err = f.RecoverApp(ctx, model.RecoverAppInput{ID: "web", Backup: c.backup})
 				}
 				wantCode(t, err, "")
 				var got []string
@@ -61,23 +61,23 @@ func (f *farm) backUpTwice(t *testing.T) {
 func TestUpgrade_GivesNoIDToAnEmptyDirectoryWhoseBackupsHaveData(t *testing.T) {
 	withImages(t, func(t *testing.T, f *farm) {
 		f.deployText("web plain data:/data unused:/unused")
-		f.disks.backups["data"] = []muster.VolumeBackup{{ID: "0000abcd", At: time.Now(), Size: 4096}}
+		f.disks.backups["data"] = []model.VolumeBackup{{ID: "0000abcd", At: time.Now(), Size: 4096}}
 		f.backUpTwice(t)
 		n := f.nodes[0]
-		_, _, err := f.ReportInstances(ctx, muster.ReportInstancesInput{
+		_, _, err := f.ReportInstances(ctx, model.ReportInstancesInput{
 			UID: n.UID, Incarnation: n.Incarnation, Sequence: f.sequence + 1,
-			Features:          append(muster.Features(), muster.FeatureRestic, muster.FeatureVolumeIDs),
+			Features:          append(model.Features(), model.FeatureRestic, model.FeatureVolumeIDs),
 			Volumes:           []string{"data", "unused"},
-			VolumeDirectories: []muster.VolumeDirectory{{Name: "data", Empty: true}, {Name: "unused", Empty: true}},
+			VolumeDirectories: []model.VolumeDirectory{{Name: "data", Empty: true}, {Name: "unused", Empty: true}},
 		})
 		wantCode(t, err, "")
 		wanted, err := f.Assignments(ctx, n.UID, n.Incarnation)
 		wantCode(t, err, "")
-		same(t, "the assignments", []*muster.VolumeAssignment{{Name: "data"}, {Name: "unused", MayBeEmpty: true}}, wanted.Volumes)
+		same(t, "the assignments", []*model.VolumeAssignment{{Name: "data"}, {Name: "unused", MayBeEmpty: true}}, wanted.Volumes)
 		_, _, err = f.BackUpVolume(ctx, "data")
-		wantCode(t, err, muster.Conflict)
+		wantCode(t, err, model.Conflict)
 
-		_, _, err = f.AcceptVolume(ctx, muster.AcceptVolumeInput{Name: "data"})
+		_, _, err = f.AcceptVolume(ctx, model.AcceptVolumeInput{Name: "data"})
 		wantCode(t, err, "")
 		_, _, err = f.BackUpVolume(ctx, "data")
 		wantCode(t, err, "")

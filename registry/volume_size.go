@@ -1,11 +1,11 @@
 package registry
 
 import (
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // setVolumeSizes keeps the sizes from a node's report. They are not stored, so a volume that grows causes no write.
-func (b *beats) setVolumeSizes(uid muster.NodeUID, directories []muster.VolumeDirectory) {
+func (b *beats) setVolumeSizes(uid model.NodeUID, directories []model.VolumeDirectory) {
 	one := b.make(uid)
 	one.mu.Lock()
 	defer one.mu.Unlock()
@@ -13,7 +13,7 @@ func (b *beats) setVolumeSizes(uid muster.NodeUID, directories []muster.VolumeDi
 }
 
 // VolumeSize returns the disk usage of a volume in bytes, or nil if its node has not reported it.
-func (r *Registry) VolumeSize(o *muster.Volume) *int64 {
+func (r *Registry) VolumeSize(o *model.Volume) *int64 {
 	if r.past != nil {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -41,7 +41,7 @@ func (r *Registry) tendVolumes(ctx context.Context) error {
 				r.tendSet(ctx, volumeSet{mounted: []string{o.Name}, backedUp: []string{o.Name}})
 			}
 		}
-		if v.Meta().Sequences[muster.VolumeJobSequence] > 0 {
+		if v.Meta().Sequences[model.VolumeJobSequence] > 0 {
 			r.chore(ctx, removeTemporaries)
 		}
 	}
@@ -59,9 +59,9 @@ func (r *Registry) chore(ctx context.Context, m Mutation) {
 }
 
 // tendJob starts a job whose turn has come, fails one whose node is lost, and deletes an old one.
-func (r *Registry) tendJob(ctx context.Context, seen *muster.VolumeJob) {
+func (r *Registry) tendJob(ctx context.Context, seen *model.VolumeJob) {
 	decided, failure := false, ""
-	if seen.Kind == muster.VerifyJob && seen.Service != "" && !seen.Ended() {
+	if seen.Kind == model.VerifyJob && seen.Service != "" && !seen.Ended() {
 		decided, failure = r.judgeChecks(ctx, r.View(), seen)
 	}
 	r.chore(ctx, func(v View, w *Writes) error {
@@ -69,25 +69,25 @@ func (r *Registry) tendJob(ctx context.Context, seen *muster.VolumeJob) {
 		if j == nil || j.Revision != seen.Revision {
 			return nil
 		}
-		switch n, restored := v.NodeByUID(j.NodeUID), v.Condition(muster.Restored); {
+		switch n, restored := v.NodeByUID(j.NodeUID), v.Condition(model.Restored); {
 		case j.Ended():
 			if r.opts.Now().Sub(*j.EndedAt) >= r.opts.TerminatedTTL {
 				w.ForgetVolumeJob(j, "ended a while ago")
 			}
 		case n == nil:
 			r.endJob(v, w, j.Clone(), "its node is gone")
-		case j.Kind == muster.SetAsideJob && (n.Status == muster.Removed || n.Forgotten):
+		case j.Kind == model.SetAsideJob && (n.Status == model.Removed || n.Forgotten):
 			r.followNode(v, w, j, n)
-		case j.Kind == muster.SetAsideJob && j.Volumes[0].VolumeID == "" && hasLiveReplica(v, n, j.Volumes[0].Name):
+		case j.Kind == model.SetAsideJob && j.Volumes[0].VolumeID == "" && hasLiveReplica(v, n, j.Volumes[0].Name):
 			r.endJob(v, w, j.Clone(), "the volume on "+string(n.ID)+" is a newer one, which an app uses")
-		case j.Task == muster.RenameTask: // the node may have done it, so it waits for the node
-		case n.Status != muster.Healthy:
+		case j.Task == model.RenameTask: // the node may have done it, so it waits for the node
+		case n.Status != model.Healthy:
 			r.endJob(v, w, j.Clone(), "its node "+string(n.ID)+" is "+string(n.Status))
-		case restored != nil && restored.Status == muster.Holds && j.Revision < restored.Revision:
+		case restored != nil && restored.Status == model.Holds && j.Revision < restored.Revision:
 			r.endJob(v, w, j.Clone(), "the server was restored from a backup")
 		case decided:
 			r.endJob(v, w, j.Clone(), failure)
-		case j.Status == muster.JobWaiting && blockedBy(v, j) == nil:
+		case j.Status == model.JobWaiting && blockedBy(v, j) == nil:
 			r.startJob(v, w, j.Clone())
 		}
 		return nil
@@ -104,28 +104,28 @@ func (r *Registry) tendSet(ctx context.Context, set volumeSet) {
 	})
 	r.chore(ctx, func(v View, w *Writes) error {
 		for j := range v.OpenVolumeJobs() {
-			checks := j.Kind == muster.VerifyJob && j.Service != ""
-			if j.Kind != muster.SetAsideJob && !checks && hasVolume(j, set.backedUp[0]) {
+			checks := j.Kind == model.VerifyJob && j.Service != ""
+			if j.Kind != model.SetAsideJob && !checks && hasVolume(j, set.backedUp[0]) {
 				return nil
 			}
 		}
 		now := state.Stamp(r.opts.Now())
 		if verificationDue(v, set, now) { // first, because backups may be due all the time
 			if _, err := r.verify(v, w, set); err != nil {
-				noteRefusal(v, w, set, func(o *muster.VolumeRecord) {
-					o.Verification = &muster.Verification{At: now, Reason: err.Error()}
+				noteRefusal(v, w, set, func(o *model.VolumeRecord) {
+					o.Verification = &model.Verification{At: now, Reason: err.Error()}
 				})
 			}
 		} else if backupDue(v, set, now) {
-			if _, err := r.backUp(v, w, set); err != nil && muster.CodeOf(err) != muster.NotFound {
-				noteRefusal(v, w, set, func(o *muster.VolumeRecord) { o.Failure = err.Error() })
+			if _, err := r.backUp(v, w, set); err != nil && model.CodeOf(err) != model.NotFound {
+				noteRefusal(v, w, set, func(o *model.VolumeRecord) { o.Failure = err.Error() })
 			}
 		}
 		return nil
 	})
 }
 
-func noteRefusal(v View, w *Writes, set volumeSet, note func(*muster.VolumeRecord)) {
+func noteRefusal(v View, w *Writes, set volumeSet, note func(*model.VolumeRecord)) {
 	for _, name := range set.backedUp {
 		changeRecord(v, w, name, "a scheduled job cannot start", note)
 	}
@@ -133,7 +133,7 @@ func noteRefusal(v View, w *Writes, set volumeSet, note func(*muster.VolumeRecor
 
 // noteOwner records the node, the app and the schedule of a volume. Of several apps, one with a schedule counts.
 func noteOwner(v View, w *Writes, set volumeSet, name string) {
-	changeRecord(v, w, name, "its node, app or schedule has changed", func(o *muster.VolumeRecord) {
+	changeRecord(v, w, name, "its node, app or schedule has changed", func(o *model.VolumeRecord) {
 		if set.app == nil {
 			if o.App != "" {
 				o.App, o.Every = "", 0
@@ -153,14 +153,14 @@ func noteOwner(v View, w *Writes, set volumeSet, name string) {
 }
 
 // usedBy reports whether the app that a record names still has the volume.
-func usedBy(v View, o *muster.VolumeRecord) bool {
+func usedBy(v View, o *model.VolumeRecord) bool {
 	a := v.AppAt(o.App)
 	return a != nil && slices.ContainsFunc(volumeSets(v, a),
 		func(set volumeSet) bool { return slices.Contains(set.backedUp, o.Name) })
 }
 
 // scheduled returns the records of a set that follow its schedule.
-func scheduled(v View, set volumeSet) (records []*muster.VolumeRecord) {
+func scheduled(v View, set volumeSet) (records []*model.VolumeRecord) {
 	for _, name := range set.backedUp {
 		o := v.VolumeRecord(name)
 		if o != nil && o.Every > 0 && (set.app == nil || o.App == pathOf(set.app)) {
@@ -177,12 +177,12 @@ func isDue(last *time.Time, interval time.Duration, now time.Time) bool {
 }
 
 func backupDue(v View, set volumeSet, now time.Time) bool {
-	return slices.ContainsFunc(scheduled(v, set), func(o *muster.VolumeRecord) bool {
+	return slices.ContainsFunc(scheduled(v, set), func(o *model.VolumeRecord) bool {
 		interval := o.Every
 		if o.Failure != "" {
 			interval = min(interval, backupRetry)
 		}
-		if set.app != nil && set.app.Status == muster.AppDeploying { // a pause could fail the release
+		if set.app != nil && set.app.Status == model.AppDeploying { // a pause could fail the release
 			return o.AttemptedAt != nil && isDue(o.AttemptedAt, 2*o.Every, now)
 		}
 		return isDue(o.AttemptedAt, interval, now)
@@ -195,7 +195,7 @@ func verificationDue(v View, set volumeSet, now time.Time) bool {
 		return false
 	}
 	for j := range v.OpenVolumeJobs() {
-		if j.Kind == muster.VerifyJob && hasVolume(j, set.backedUp[0]) {
+		if j.Kind == model.VerifyJob && hasVolume(j, set.backedUp[0]) {
 			return false
 		}
 	}
@@ -204,8 +204,8 @@ func verificationDue(v View, set volumeSet, now time.Time) bool {
 			return false
 		}
 	}
-	return slices.ContainsFunc(scheduled(v, set), func(o *muster.VolumeRecord) bool {
-		test := cmp.Or(o.Verification, &muster.Verification{})
+	return slices.ContainsFunc(scheduled(v, set), func(o *model.VolumeRecord) bool {
+		test := cmp.Or(o.Verification, &model.Verification{})
 		return isDue(&test.At, every, now) || !test.Restorable && isDue(&test.At, verifyRetry, now)
 	})
 }

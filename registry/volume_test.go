@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
 // joinWith registers a node with volumes and host paths.
-func (w *world) joinWith(t *testing.T, id string, memory int, volumes []string, paths ...string) *muster.Node {
+func (w *world) joinWith(t *testing.T, id string, memory int, volumes []string, paths ...string) *model.Node {
 	t.Helper()
 	in := nodeInput(id, 8, memory)
 	in.Volumes, in.HostPaths = volumes, paths
@@ -24,34 +24,34 @@ func (w *world) joinWith(t *testing.T, id string, memory int, volumes []string, 
 }
 
 // naming is a launch with named volumes.
-func naming(names ...string) muster.LaunchInstanceInput {
-	in := launch(muster.Nano)
+func naming(names ...string) model.LaunchInstanceInput {
+	in := launch(model.Nano)
 	for _, name := range names {
-		in.Volumes = append(in.Volumes, muster.VolumeMount{Name: name, Path: "/" + name})
+		in.Volumes = append(in.Volumes, model.VolumeMount{Name: name, Path: "/" + name})
 	}
 	return in
 }
 
 // reasons are those of NO_CAPACITY, by node.
-func reasons(t *testing.T, err error) map[muster.NodeID]string {
+func reasons(t *testing.T, err error) map[model.NodeID]string {
 	t.Helper()
-	e, ok := errors.AsType[*muster.Error](err)
-	if !ok || e.Code != muster.NoCapacity {
+	e, ok := errors.AsType[*model.Error](err)
+	if !ok || e.Code != model.NoCapacity {
 		t.Fatalf("%v, want NO_CAPACITY", err)
 	}
-	found := map[muster.NodeID]string{}
-	for _, r := range e.Details["nodes"].([]muster.Refusal) {
+	found := map[model.NodeID]string{}
+	for _, r := range e.Details["nodes"].([]model.Refusal) {
 		found[r.NodeID] = r.Reason
 	}
 	return found
 }
 
 // has reports a node's volumes and nothing else.
-func (w *world) has(t *testing.T, n *muster.Node, sequence int64, volumes ...string) {
+func (w *world) has(t *testing.T, n *model.Node, sequence int64, volumes ...string) {
 	t.Helper()
-	_, _, err := w.ReportInstances(ctx, muster.ReportInstancesInput{
+	_, _, err := w.ReportInstances(ctx, model.ReportInstancesInput{
 		UID: n.UID, Incarnation: n.Incarnation, Sequence: sequence, Epoch: w.ServerInfo().Epoch, AppliedRevision: w.DesiredRevision(n),
-		Volumes: append([]string{}, volumes...), Instances: []muster.InstanceReportInput{},
+		Volumes: append([]string{}, volumes...), Instances: []model.InstanceReportInput{},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func (w *world) has(t *testing.T, n *muster.Node, sequence int64, volumes ...str
 
 func (w *world) volumes(t *testing.T) (list []string) {
 	t.Helper()
-	c, err := w.Seen(ctx).Volumes(nil, muster.PageInput{})
+	c, err := w.Seen(ctx).Volumes(nil, model.PageInput{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,8 +100,8 @@ func TestLaunchInstance_GoesToItsVolumes(t *testing.T) {
 	if got := reasons(t, err); !strings.Contains(got["a"], `"fresh" is on node b`) {
 		t.Errorf("reasons %v", got)
 	}
-	in := launch(muster.Nano)
-	in.Volumes = []muster.VolumeMount{{HostPath: "/srv/shared/x", Path: "/x"}}
+	in := launch(model.Nano)
+	in.Volumes = []model.VolumeMount{{HostPath: "/srv/shared/x", Path: "/x"}}
 	if i := w.launch(t, in); i.NodeUID != a.UID {
 		t.Errorf("with a host path that a allows it is on %s", i.NodeUID)
 	}
@@ -125,7 +125,7 @@ func TestLaunchInstance_AssignsVolumes(t *testing.T) {
 	w := open(t, setup{dir: dir})
 	n := w.joinWith(t, "a", 2048, nil, "/srv")
 	in := naming("data")
-	in.Volumes = append(in.Volumes, muster.VolumeMount{HostPath: "/srv", Path: "/srv", ReadOnly: true})
+	in.Volumes = append(in.Volumes, model.VolumeMount{HostPath: "/srv", Path: "/srv", ReadOnly: true})
 	i := w.launch(t, in)
 	w.stop()
 	w = open(t, setup{dir: dir})
@@ -140,7 +140,7 @@ func TestLaunchInstance_WaitsForItsVolume(t *testing.T) {
 	w := open(t, setup{})
 	a := w.joinWith(t, "a", 256, []string{"data"})
 	w.join(t, "b", 8, 8192)
-	full := launch(muster.Micro)
+	full := launch(model.Micro)
 	full.NodeSelector = nil
 	uid := string(a.UID)
 	full.NodeID = &uid
@@ -148,17 +148,17 @@ func TestLaunchInstance_WaitsForItsVolume(t *testing.T) {
 	in := naming("data")
 	in.Queue = true
 	waiting := w.launch(t, in)
-	if waiting.Status != muster.Pending {
+	if waiting.Status != model.Pending {
 		t.Fatalf("it is %s", waiting.Status)
 	}
-	if i := w.launch(t, naming("other")); i.Status != muster.Provisioning {
+	if i := w.launch(t, naming("other")); i.Status != model.Provisioning {
 		t.Errorf("another one is %s", i.Status)
 	}
 	if _, _, err := w.TerminateInstance(ctx, blocking.ID); err != nil {
 		t.Fatal(err)
 	}
 	w.report(t, a, 1, nil)
-	if i := wantStatus(t, w, waiting.ID, muster.Provisioning); i.NodeUID != a.UID {
+	if i := wantStatus(t, w, waiting.ID, model.Provisioning); i.NodeUID != a.UID {
 		t.Errorf("it is on %s, want a", i.NodeUID)
 	}
 }
@@ -177,10 +177,10 @@ func TestLaunchInstance_VolumeOnSeveralNodes(t *testing.T) {
 	if i := w.launch(t, in); i.NodeUID != b.UID {
 		t.Errorf("it is on %s, want b", i.NodeUID)
 	}
-	_, _, err = w.RemoveVolume(ctx, muster.RemoveVolumeInput{Name: "data"})
-	wantCode(t, err, muster.Conflict)
+	_, _, err = w.RemoveVolume(ctx, model.RemoveVolumeInput{Name: "data"})
+	wantCode(t, err, model.Conflict)
 	name = "a"
-	if _, _, err := w.RemoveVolume(ctx, muster.RemoveVolumeInput{Name: "data", NodeID: &name}); err != nil {
+	if _, _, err := w.RemoveVolume(ctx, model.RemoveVolumeInput{Name: "data", NodeID: &name}); err != nil {
 		t.Fatal(err)
 	}
 	if i := w.launch(t, naming("data")); i.NodeUID != b.UID {
@@ -193,20 +193,20 @@ func TestRemoveVolume(t *testing.T) {
 	w := open(t, setup{dir: dir})
 	n := w.joinWith(t, "a", 2048, []string{"data", "other"})
 	i := w.launch(t, naming("data"))
-	remove := muster.RemoveVolumeInput{Name: "data"}
+	remove := model.RemoveVolumeInput{Name: "data"}
 	_, _, err := w.RemoveVolume(ctx, remove)
-	wantCode(t, err, muster.Conflict)
-	if users := w.VolumeUsers(&muster.Volume{Name: "data", NodeUID: n.UID}); len(users) != 1 || users[0].ID != i.ID {
+	wantCode(t, err, model.Conflict)
+	if users := w.VolumeUsers(&model.Volume{Name: "data", NodeUID: n.UID}); len(users) != 1 || users[0].ID != i.ID {
 		t.Errorf("used by %v", users)
 	}
-	w.report(t, n, 1, map[muster.InstanceID]muster.InstanceStatus{i.ID: muster.Stopped})
+	w.report(t, n, 1, map[model.InstanceID]model.InstanceStatus{i.ID: model.Stopped})
 	_, _, err = w.RemoveVolume(ctx, remove) // one that is stopped can be started again
-	wantCode(t, err, muster.Conflict)
+	wantCode(t, err, model.Conflict)
 	if _, _, err := w.TerminateInstance(ctx, i.ID); err != nil {
 		t.Fatal(err)
 	}
 	_, _, err = w.RemoveVolume(ctx, remove) // its node still has it
-	wantCode(t, err, muster.Conflict)
+	wantCode(t, err, model.Conflict)
 	w.report(t, n, 2, nil)
 
 	before := w.DesiredRevision(n)
@@ -244,7 +244,7 @@ func TestRemoveVolume(t *testing.T) {
 		t.Errorf("assigned %+v, %v", assigned, err)
 	}
 	_, _, err = w.RemoveVolume(ctx, remove)
-	wantCode(t, err, muster.NotFound)
+	wantCode(t, err, model.NotFound)
 	w.launch(t, naming("data"))
 }
 
@@ -273,7 +273,7 @@ func TestVolumes_Pages(t *testing.T) {
 	w.joinWith(t, "b", 2048, []string{"v2", "w"})
 	var got []string
 	two := 2
-	page := muster.PageInput{First: &two}
+	page := model.PageInput{First: &two}
 	for {
 		c, err := w.Seen(ctx).Volumes(nil, page)
 		if err != nil {
@@ -291,7 +291,7 @@ func TestVolumes_Pages(t *testing.T) {
 		t.Errorf("%v, want %v", got, want)
 	}
 	name := "b"
-	if c, err := w.Seen(ctx).Volumes(&name, muster.PageInput{}); err != nil || c.TotalCount() != 2 {
+	if c, err := w.Seen(ctx).Volumes(&name, model.PageInput{}); err != nil || c.TotalCount() != 2 {
 		t.Errorf("on b: %+v, %v", c, err)
 	}
 }

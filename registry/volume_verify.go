@@ -8,24 +8,24 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/scheduler"
 )
 
 // VerifyVolumeBackup restores the newest backup of a volume into a temporary one. For a volume of an app, an isolated
 // replica must then pass its checks with the data. NO_CAPACITY: no node has room for it.
-func (r *Registry) VerifyVolumeBackup(ctx context.Context, name string) (*muster.VolumeJob, int64, error) {
-	return r.orderJob(ctx, muster.CheckName("name", name), func(v View, w *Writes) (*muster.VolumeJob, error) {
+func (r *Registry) VerifyVolumeBackup(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
+	return r.orderJob(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
 		return r.verify(v, w, setOf(v, name))
 	})
 }
 
 // verify enqueues the verification of a set, if possible on another node than that of its volumes.
-func (r *Registry) verify(v View, w *Writes, set volumeSet) (*muster.VolumeJob, error) {
+func (r *Registry) verify(v View, w *Writes, set volumeSet) (*model.VolumeJob, error) {
 	if err := r.checkTarget(); err != nil {
 		return nil, err
 	}
-	elsewhere := func(n *muster.Node) bool { return !n.HasVolume(set.mounted[0]) }
+	elsewhere := func(n *model.Node) bool { return !n.HasVolume(set.mounted[0]) }
 	n, err := resticNode(v, nil, elsewhere)
 	if err == nil && set.app != nil {
 		n, err = r.checkNode(v, set, elsewhere)
@@ -33,25 +33,25 @@ func (r *Registry) verify(v View, w *Writes, set volumeSet) (*muster.VolumeJob, 
 	if err != nil {
 		return nil, err
 	}
-	j := r.newJob(v, muster.VerifyJob, n, 0)
+	j := r.newJob(v, model.VerifyJob, n, 0)
 	if set.app != nil {
 		j.AppID, j.Replica = set.app.ID, set.number
 	}
 	for k, name := range set.mounted {
-		j.Volumes = append(j.Volumes, muster.JobVolume{Name: name, Temporary: temporaryName(v, j, k)})
+		j.Volumes = append(j.Volumes, model.JobVolume{Name: name, Temporary: temporaryName(v, j, k)})
 	}
 	return r.enqueue(v, w, j), nil
 }
 
 // checkNode returns a node with room for the isolated replica of a set.
-func (r *Registry) checkNode(v View, set volumeSet, preferred func(*muster.Node) bool) (*muster.Node, error) {
-	s, i, err := r.isolatedReplica(v, set, &muster.VolumeJob{})
+func (r *Registry) checkNode(v View, set volumeSet, preferred func(*model.Node) bool) (*model.Node, error) {
+	s, i, err := r.isolatedReplica(v, set, &model.VolumeJob{})
 	if err != nil {
 		return nil, err
 	}
 	ask := need(v, i, s)
 	refuse := ask.Refuse
-	ask.Refuse = func(n *muster.Node) string { return cmp.Or(refuse(n), lacksRestic(n)) }
+	ask.Refuse = func(n *model.Node) string { return cmp.Or(refuse(n), lacksRestic(n)) }
 	for c := range emptiest(v, ask.Pinned) {
 		if at := ask; preferred(c.Node) {
 			at.Pinned = c.Node.UID
@@ -62,7 +62,7 @@ func (r *Registry) checkNode(v View, set volumeSet, preferred func(*muster.Node)
 	}
 	verdict := r.choose(v, ask)
 	if verdict.Node == nil {
-		return nil, muster.Errorf(muster.NoCapacity, "no node has room to test the backup: %s",
+		return nil, model.Errorf(model.NoCapacity, "no node has room to test the backup: %s",
 			refusalText(verdict, v.NodeByUID(ask.Pinned)))
 	}
 	return verdict.Node, nil
@@ -71,21 +71,21 @@ func (r *Registry) checkNode(v View, set volumeSet, preferred func(*muster.Node)
 // isolatedReplica returns a copy of a replica that has the temporary volumes of a job, and can affect nothing else: it
 // has no network, no entries and no writable host directory.
 func (r *Registry) isolatedReplica(
-	v View, set volumeSet, j *muster.VolumeJob,
-) (*muster.Service, *muster.Instance, error) {
+	v View, set volumeSet, j *model.VolumeJob,
+) (*model.Service, *model.Instance, error) {
 	s, i, err := r.newReplica(v, set.release, set.number)
 	if err != nil {
 		return nil, nil, err
 	}
 	s.Name, i.Name = set.app.Name+"-verify", set.app.Name+"-verify"
 	s.Replica, s.Publish, s.RequireReachable, s.DrainFor = nil, nil, false, 0
-	s.RegisterWhenStable, s.Restart = []muster.RegistrationSpec{}, muster.RestartPolicy{When: muster.RestartNever}
+	s.RegisterWhenStable, s.Restart = []model.RegistrationSpec{}, model.RestartPolicy{When: model.RestartNever}
 	s.Restart = s.Restart.WithDefaults()
-	s.Checks = slices.DeleteFunc(s.Checks, func(c muster.Check) bool { return c.Kind == muster.TTLCheck })
-	i.Isolated, i.Lease, i.Labels = true, 0, muster.Map{}
-	var mounts []muster.VolumeMount
+	s.Checks = slices.DeleteFunc(s.Checks, func(c model.Check) bool { return c.Kind == model.TTLCheck })
+	i.Isolated, i.Lease, i.Labels = true, 0, model.Map{}
+	var mounts []model.VolumeMount
 	for _, m := range i.Volumes {
-		k := slices.IndexFunc(j.Volumes, func(o muster.JobVolume) bool { return o.Name == m.Name })
+		k := slices.IndexFunc(j.Volumes, func(o model.JobVolume) bool { return o.Name == m.Name })
 		if m.Name == "" {
 			m.ReadOnly = true
 		} else if k >= 0 {
@@ -100,7 +100,7 @@ func (r *Registry) isolatedReplica(
 }
 
 // startChecks launches the isolated replica of a job, which must be a copy, after its backups were downloaded.
-func (r *Registry) startChecks(v View, w *Writes, j *muster.VolumeJob) {
+func (r *Registry) startChecks(v View, w *Writes, j *model.VolumeJob) {
 	var sets []volumeSet
 	if a := v.App(j.AppID); a != nil {
 		sets = volumeSets(v, a)
@@ -131,14 +131,14 @@ func (r *Registry) startChecks(v View, w *Writes, j *muster.VolumeJob) {
 
 // missedBackup returns why a verification fails that has not found the newest backup, or "". restic leaves out a
 // snapshot that it cannot read, and an older one must not pass in its place.
-func missedBackup(v View, j *muster.VolumeJob, result *muster.VolumeTaskResult) string {
+func missedBackup(v View, j *model.VolumeJob, result *model.VolumeTaskResult) string {
 	for _, found := range result.Volumes {
 		o := v.VolumeRecord(found.Name)
-		if j.Kind != muster.VerifyJob || o == nil || len(o.Backups) == 0 {
+		if j.Kind != model.VerifyJob || o == nil || len(o.Backups) == 0 {
 			continue
 		}
 		newest := o.Backups[0]
-		if !slices.ContainsFunc(found.Backups, func(b muster.VolumeBackup) bool { return b.ID == newest.ID }) {
+		if !slices.ContainsFunc(found.Backups, func(b model.VolumeBackup) bool { return b.ID == newest.ID }) {
 			return fmt.Sprintf("backup %s of %s is missing or damaged", newest.ID, found.Name)
 		}
 	}
@@ -149,15 +149,15 @@ func missedBackup(v View, j *muster.VolumeJob, result *muster.VolumeTaskResult) 
 const longestSteady = 5 * time.Second
 
 // judgeChecks returns whether the isolated replica of a job has passed or failed its checks, and why it has failed.
-func (r *Registry) judgeChecks(ctx context.Context, v View, j *muster.VolumeJob) (decided bool, reason string) {
+func (r *Registry) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) (decided bool, reason string) {
 	a, s := v.App(j.AppID), v.Service(j.Service)
 	if a == nil || s == nil || isEnding(s, v.AnyInstance(s.InstanceID)) {
 		return true, "its app or its instance was removed"
 	}
 	replica := s.Clone()
-	replica.Replica = &muster.Replica{Number: 1}
+	replica.Replica = &model.Replica{Number: 1}
 	var steady, late bool
-	r.stopwatches.read(muster.AppID(j.ID), func(l *laps) {
+	r.stopwatches.read(model.AppID(j.ID), func(l *laps) {
 		steady = unhealthy(v, s) == "" && l.elapsed(string(s.ID), healthySince(s), min(s.StableFor, longestSteady))
 		late = l.elapsed(j.ID, j.CreatedAt, a.Rollout.Deadline)
 	})
@@ -168,7 +168,7 @@ func (r *Registry) judgeChecks(ctx context.Context, v View, j *muster.VolumeJob)
 	case reason == "" && late:
 		reason = fmt.Sprintf("it was not healthy within %s: %s", a.Rollout.Deadline, notReady(v, replica))
 		const most = 400
-		if printed := muster.Storable(r.lastWordsOf(ctx, s), most); printed != "" {
+		if printed := model.Storable(r.lastWordsOf(ctx, s), most); printed != "" {
 			reason += "; it printed: " + strings.ReplaceAll(strings.TrimSpace(printed), "\n", " | ")
 		}
 	case reason == "":
@@ -178,8 +178,8 @@ func (r *Registry) judgeChecks(ctx context.Context, v View, j *muster.VolumeJob)
 }
 
 // noteVerification records how a verification has ended, and removes its replica.
-func (r *Registry) noteVerification(v View, w *Writes, j *muster.VolumeJob) {
-	r.stopwatches.read(muster.AppID(j.ID), func(*laps) {})
+func (r *Registry) noteVerification(v View, w *Writes, j *model.VolumeJob) {
+	r.stopwatches.read(model.AppID(j.ID), func(*laps) {})
 	if s := v.Service(j.Service); s != nil {
 		r.removeService(v, w, s, "the verification has ended")
 	}
@@ -187,12 +187,12 @@ func (r *Registry) noteVerification(v View, w *Writes, j *muster.VolumeJob) {
 		return
 	}
 	for _, o := range j.Volumes {
-		test := &muster.Verification{
-			Restorable: j.Status == muster.JobSucceeded, Backup: o.Backup, DataAt: o.DataAt, At: *j.EndedAt,
+		test := &model.Verification{
+			Restorable: j.Status == model.JobSucceeded, Backup: o.Backup, DataAt: o.DataAt, At: *j.EndedAt,
 			Took: max(j.EndedAt.Sub(*cmp.Or(j.StartedAt, j.EndedAt)), 0), Reason: j.StatusReason,
 		}
 		test.Checked = test.Restorable && j.Service != ""
-		changeRecord(v, w, o.Name, "a verification has "+string(j.Status), func(record *muster.VolumeRecord) {
+		changeRecord(v, w, o.Name, "a verification has "+string(j.Status), func(record *model.VolumeRecord) {
 			if record.Verification = test; test.Restorable {
 				record.Verified = o.Backup
 			}
@@ -202,7 +202,7 @@ func (r *Registry) noteVerification(v View, w *Writes, j *muster.VolumeJob) {
 
 // verifiedBefore reports whether a job's first volume has the result of an earlier verification. Without one, the
 // schedule would repeat a cancelled job at once.
-func verifiedBefore(v View, j *muster.VolumeJob) bool {
+func verifiedBefore(v View, j *model.VolumeJob) bool {
 	o := v.VolumeRecord(j.Volumes[0].Name)
 	return o != nil && o.Verification != nil
 }

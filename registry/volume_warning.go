@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // warn adds a warning. Without its own way, its code acknowledges it.
-func (c *volumeReview) warn(w muster.Warning) {
+func (c *volumeReview) warn(w model.Warning) {
 	if w.Acknowledge == "" {
 		w.Acknowledge = "deploy with --acknowledge " + w.Code
 	}
@@ -18,11 +18,11 @@ func (c *volumeReview) warn(w muster.Warning) {
 }
 
 // warningsExcept returns the warnings that have none of the codes.
-func (c *volumeReview) warningsExcept(codes []string) []muster.Warning {
-	return slices.DeleteFunc(c.warnings, func(w muster.Warning) bool { return slices.Contains(codes, w.Code) })
+func (c *volumeReview) warningsExcept(codes []string) []model.Warning {
+	return slices.DeleteFunc(c.warnings, func(w model.Warning) bool { return slices.Contains(codes, w.Code) })
 }
 
-func sharedAdvice(m muster.VolumeMount) string {
+func sharedAdvice(m model.VolumeMount) string {
 	mode := "shared"
 	if m.ReadOnly {
 		mode = "ro,shared"
@@ -32,7 +32,7 @@ func sharedAdvice(m muster.VolumeMount) string {
 
 func (c *volumeReview) separateAdvice(m replicaMount) string {
 	return fmt.Sprintf("give the app its own volume with muster deploy %s --volume %s:%s",
-		pathOf(c.app), muster.ImageVolume(strings.ReplaceAll(pathOf(c.app), "/", "."), m.Path), m.Path)
+		pathOf(c.app), model.ImageVolume(strings.ReplaceAll(pathOf(c.app), "/", "."), m.Path), m.Path)
 }
 
 // describe names the source of a mount.
@@ -45,8 +45,8 @@ func (m replicaMount) describe() string {
 
 // warnOfReplicas warns that all replicas write to one volume.
 func (c *volumeReview) warnOfReplicas(m replicaMount) {
-	c.warn(muster.Warning{
-		Code: muster.WarnVolumeShared,
+	c.warn(model.Warning{
+		Code: model.WarnVolumeShared,
 		Message: fmt.Sprintf("%d replicas of %s write to the same files in the volume %s, which destroys a database",
 			c.app.Replicas, pathOf(c.app), m.Name),
 		Avoid:       "run muster app scale " + pathOf(c.app) + " 1",
@@ -62,7 +62,7 @@ func (c *volumeReview) warnOfOthers(m replicaMount, writers []string) {
 	}
 	owner := ownerOf(c.v, m.Name)
 	sameProject := path.Dir(owner) == path.Dir(self)
-	w := muster.Warning{Code: muster.WarnVolumeShared, Avoid: c.separateAdvice(m)}
+	w := model.Warning{Code: model.WarnVolumeShared, Avoid: c.separateAdvice(m)}
 	switch {
 	case len(writers) > 0 && !m.ReadOnly && (isNew || owner != self):
 		w.Message = fmt.Sprintf("%s writes to the same files in the volume %s as %s, which destroys a database",
@@ -79,7 +79,7 @@ func (c *volumeReview) warnOfOthers(m replicaMount, writers []string) {
 // mountAt returns the innermost mount of the first replica that has a path.
 func mountAt(mounts []replicaMount, p string) (found replicaMount, ok bool) {
 	for _, m := range mounts {
-		if m.number <= 1 && muster.Within(p, m.Path) && len(m.Path) > len(found.Path) {
+		if m.number <= 1 && model.Within(p, m.Path) && len(m.Path) > len(found.Path) {
 			found, ok = m, true
 		}
 	}
@@ -103,8 +103,8 @@ func (c *volumeReview) warnOfLeaving(old replicaMount) {
 		fate += ", like those of the other replicas"
 		avoid = "stay on the former release, or return to it with muster app rollback " + pathOf(c.app)
 	}
-	c.warn(muster.Warning{
-		Code:    muster.WarnVolumeLeftBehind,
+	c.warn(model.Warning{
+		Code:    model.WarnVolumeLeftBehind,
 		Message: fmt.Sprintf("%s %s; %s is then %s", old.describe(), fate, old.Path, now),
 		Avoid:   avoid,
 	})
@@ -119,8 +119,8 @@ func (c *volumeReview) warnOfHiding(m replicaMount) {
 	if !ok || below.Path == m.Path || !slices.ContainsFunc(c.after, below.isSame) || !c.exists(below) {
 		return
 	}
-	c.warn(muster.Warning{
-		Code:    muster.WarnVolumeHidden,
+	c.warn(model.Warning{
+		Code:    model.WarnVolumeHidden,
 		Message: fmt.Sprintf("%s hides the files that %s has in %s", m.describe(), below.describe(), m.Path),
 		Avoid: fmt.Sprintf("mount it outside of %s, and copy the files to it first; muster app rollback %s shows "+
 			"them again", below.Path, pathOf(c.app)),
@@ -129,7 +129,7 @@ func (c *volumeReview) warnOfHiding(m replicaMount) {
 
 // warnOfPredecessor warns a new app that starts with an empty volume, while a removed app of its name has left others.
 func (c *volumeReview) warnOfPredecessor() {
-	k := slices.IndexFunc(c.volumes, func(o muster.PlannedVolume) bool { return o.Use == muster.UseNew })
+	k := slices.IndexFunc(c.volumes, func(o model.PlannedVolume) bool { return o.Use == model.UseNew })
 	if k < 0 {
 		return
 	}
@@ -141,8 +141,8 @@ func (c *volumeReview) warnOfPredecessor() {
 		}
 	}
 	if fresh := c.volumes[k]; len(left) > 0 {
-		c.warn(muster.Warning{
-			Code: muster.WarnVolumeLeftBehind,
+		c.warn(model.Warning{
+			Code: model.WarnVolumeLeftBehind,
 			Message: fmt.Sprintf("%s is in the new, empty volume %s; the data of an earlier app %s stays in %s",
 				fresh.Path, fresh.Volume, pathOf(c.app), strings.Join(left, ", ")),
 			Avoid: fmt.Sprintf("run muster deploy %s with --volume %s:PATH", pathOf(c.app), left[0]),
@@ -158,11 +158,11 @@ func (c *volumeReview) warnOfMigration() {
 	}
 	avoid := "let each replica migrate its own volume when it starts"
 	if c.app.Replicas <= 1 {
-		flags := joined(own, " ", func(m muster.VolumeMount) string { return "--volume " + m.Name + ":" + m.Path })
+		flags := joined(own, " ", func(m model.VolumeMount) string { return "--volume " + m.Name + ":" + m.Path })
 		avoid = "run muster deploy " + pathOf(c.app) + " with " + flags + ", which keeps the data"
 	}
-	c.warn(muster.Warning{
-		Code: muster.WarnVolumeNotMigrated,
+	c.warn(model.Warning{
+		Code: model.WarnVolumeNotMigrated,
 		Message: fmt.Sprintf("--before-deploy runs without the volume that each replica has at %s, so what it writes "+
 			"there is discarded", strings.Join(c.release.OwnVolumes(), " and ")),
 		Avoid: avoid,
@@ -177,8 +177,8 @@ func (c *volumeReview) warnOfTmp() {
 	if chosen || !c.release.KeepsData() || without.KeepsData() || without.Exclusive {
 		return
 	}
-	c.warn(muster.Warning{
-		Code:        muster.WarnVolumeAtTmp,
+	c.warn(model.Warning{
+		Code:        model.WarnVolumeAtTmp,
 		Message:     "the image keeps /tmp in a volume, so each replica stops before its replacement starts",
 		Avoid:       "run muster deploy " + pathOf(c.app) + " --temporary-volume /tmp",
 		Acknowledge: "deploy with --temporary-volume none",
@@ -186,7 +186,7 @@ func (c *volumeReview) warnOfTmp() {
 }
 
 // WarningsOf returns the warnings that hold for an app as it is.
-func (f facts) WarningsOf(a *muster.App) []muster.Warning {
+func (f facts) WarningsOf(a *model.App) []model.Warning {
 	v := f.v
 	// The change log, from which the past is read, does not have the acknowledgements.
 	if release := v.Release(a.ID, a.TargetRelease); release != nil && f.past == nil {
@@ -197,9 +197,9 @@ func (f facts) WarningsOf(a *muster.App) []muster.Warning {
 
 // InstanceWarnings warns of each volume of an app to which an instance outside of apps can write. A key that is limited
 // to some nodes gets none.
-func (s Seen) InstanceWarnings(i *muster.Instance) (warnings []muster.Warning) {
+func (s Seen) InstanceWarnings(i *model.Instance) (warnings []model.Warning) {
 	v := s.view()
-	if !v.Scope.All() || i.Status == muster.Terminated || replicaIn(v, i) != nil {
+	if !v.Scope.All() || i.Status == model.Terminated || replicaIn(v, i) != nil {
 		return nil
 	}
 	for _, m := range i.Volumes {
@@ -207,8 +207,8 @@ func (s Seen) InstanceWarnings(i *muster.Instance) (warnings []muster.Warning) {
 			continue
 		}
 		if apps := appPaths(appMountsOf(v, m.Name, "")); len(apps) > 0 {
-			warnings = append(warnings, muster.Warning{
-				Code: muster.WarnVolumeShared,
+			warnings = append(warnings, model.Warning{
+				Code: model.WarnVolumeShared,
 				Message: fmt.Sprintf("%s can write to the data of %s in the volume %s",
 					i.ID, strings.Join(apps, " and "), m.Name),
 				Avoid: fmt.Sprintf("run muster instance terminate %s, and mount it as --volume %s:%s:ro",

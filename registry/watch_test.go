@@ -5,16 +5,16 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
 // told is what a subscription delivers of the changes of a script, a line each.
-func told(t *testing.T, events <-chan *muster.Event, n int) []string {
+func told(t *testing.T, events <-chan *model.Event, n int) []string {
 	t.Helper()
 	var lines []string
 	for e := range events {
-		if e.Type == muster.EventChange {
+		if e.Type == model.EventChange {
 			line := fmt.Sprintf("%s %s>%s", e.Kind, e.PreviousStatus, e.Status)
 			if e.Left {
 				line += " left"
@@ -29,34 +29,34 @@ func told(t *testing.T, events <-chan *muster.Event, n int) []string {
 }
 
 func TestWatch_Filters(t *testing.T) {
-	running := muster.InstanceFilter{Status: []muster.InstanceStatus{muster.Provisioning}}
+	running := model.InstanceFilter{Status: []model.InstanceStatus{model.Provisioning}}
 	name, schedulable := "n1", true
-	i1 := muster.InstanceID("i-1")
+	i1 := model.InstanceID("i-1")
 	for title, c := range map[string]struct {
-		watch func(context.Context, *world) (<-chan *muster.Event, error)
+		watch func(context.Context, *world) (<-chan *model.Event, error)
 		want  []string
 	}{
-		"instances that are being provisioned": {func(ctx context.Context, w *world) (<-chan *muster.Event, error) {
+		"instances that are being provisioned": {func(ctx context.Context, w *world) (<-chan *model.Event, error) {
 			return w.WatchInstances(ctx, &running, watch.Request{})
 		}, []string{"INSTANCE >PROVISIONING", "INSTANCE PROVISIONING>RUNNING left"}},
-		"instances of a node by its name": {func(ctx context.Context, w *world) (<-chan *muster.Event, error) {
-			return w.WatchInstances(ctx, &muster.InstanceFilter{NodeID: &name}, watch.Request{})
+		"instances of a node by its name": {func(ctx context.Context, w *world) (<-chan *model.Event, error) {
+			return w.WatchInstances(ctx, &model.InstanceFilter{NodeID: &name}, watch.Request{})
 		}, []string{"INSTANCE >PROVISIONING", "INSTANCE PROVISIONING>RUNNING", "INSTANCE RUNNING>LOST"}},
-		"nodes that are schedulable": {func(ctx context.Context, w *world) (<-chan *muster.Event, error) {
-			return w.WatchNodes(ctx, &muster.NodeFilter{Schedulable: &schedulable}, watch.Request{})
+		"nodes that are schedulable": {func(ctx context.Context, w *world) (<-chan *model.Event, error) {
+			return w.WatchNodes(ctx, &model.NodeFilter{Schedulable: &schedulable}, watch.Request{})
 		}, []string{"NODE HEALTHY>HEALTHY left"}},
-		"every node": {func(ctx context.Context, w *world) (<-chan *muster.Event, error) {
+		"every node": {func(ctx context.Context, w *world) (<-chan *model.Event, error) {
 			return w.WatchNodes(ctx, nil, watch.Request{})
 		}, []string{"NODE HEALTHY>HEALTHY", "NODE HEALTHY>REMOVED left"}},
-		"the health of a node by its name": {func(ctx context.Context, w *world) (<-chan *muster.Event, error) {
-			return w.WatchHealth(ctx, &muster.HealthFilter{NodeID: &name}, watch.Request{})
+		"the health of a node by its name": {func(ctx context.Context, w *world) (<-chan *model.Event, error) {
+			return w.WatchHealth(ctx, &model.HealthFilter{NodeID: &name}, watch.Request{})
 		}, []string{"INSTANCE >PROVISIONING", "INSTANCE PROVISIONING>RUNNING", "NODE HEALTHY>REMOVED left", "INSTANCE RUNNING>LOST"}},
-		"the health of an instance, and so of its node": {func(ctx context.Context, w *world) (<-chan *muster.Event, error) {
-			w.launch(t, launch(muster.Nano))
-			return w.WatchHealth(ctx, &muster.HealthFilter{InstanceID: &i1}, watch.Request{})
+		"the health of an instance, and so of its node": {func(ctx context.Context, w *world) (<-chan *model.Event, error) {
+			w.launch(t, launch(model.Nano))
+			return w.WatchHealth(ctx, &model.HealthFilter{InstanceID: &i1}, watch.Request{})
 		}, []string{"INSTANCE PROVISIONING>FAILED", "NODE HEALTHY>REMOVED left", "INSTANCE FAILED>LOST"}},
-		"the health of nodes only": {func(ctx context.Context, w *world) (<-chan *muster.Event, error) {
-			return w.WatchHealth(ctx, &muster.HealthFilter{Kinds: []muster.ChangeKind{muster.KindNode}}, watch.Request{})
+		"the health of nodes only": {func(ctx context.Context, w *world) (<-chan *model.Event, error) {
+			return w.WatchHealth(ctx, &model.HealthFilter{Kinds: []model.ChangeKind{model.KindNode}}, watch.Request{})
 		}, []string{"NODE HEALTHY>REMOVED left"}},
 	} {
 		t.Run(title, func(t *testing.T) {
@@ -68,11 +68,11 @@ func TestWatch_Filters(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if e := <-events; e.Type != muster.EventSynced {
+			if e := <-events; e.Type != model.EventSynced {
 				t.Fatalf("the first event is %s", e.Type)
 			}
-			i := w.launch(t, launch(muster.Nano))
-			w.report(t, n, 1, map[muster.InstanceID]muster.InstanceStatus{i.ID: muster.Running})
+			i := w.launch(t, launch(model.Nano))
+			w.report(t, n, 1, map[model.InstanceID]model.InstanceStatus{i.ID: model.Running})
 			if _, _, err := w.CordonNode(ctx, "n1", ""); err != nil {
 				t.Fatal(err)
 			}
@@ -90,7 +90,7 @@ func TestWatch_Filters(t *testing.T) {
 func TestWatch_PresentStateFirst(t *testing.T) {
 	w := open(t, setup{})
 	w.join(t, "n1", 4, 4096)
-	w.launch(t, launch(muster.Nano))
+	w.launch(t, launch(model.Nano))
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	events, err := w.WatchHealth(ctx, nil, watch.Request{Initial: true})
@@ -100,7 +100,7 @@ func TestWatch_PresentStateFirst(t *testing.T) {
 	var got []string
 	for e := range events {
 		got = append(got, string(e.Type)+" "+string(e.Kind))
-		if e.Type == muster.EventSynced {
+		if e.Type == model.EventSynced {
 			if e.Resume == nil || e.Resume.Position != w.View().Head() {
 				t.Errorf("SYNCED resumes from %v, the state is of %v", e.Resume, w.View().Head())
 			}
@@ -110,6 +110,6 @@ func TestWatch_PresentStateFirst(t *testing.T) {
 	if want := "[PRESENT NODE PRESENT INSTANCE SYNCED ]"; fmt.Sprint(got) != want {
 		t.Errorf("got %v, want %s", got, want)
 	}
-	_, err = w.WatchInstances(ctx, &muster.InstanceFilter{NodeID: new("nosuch")}, watch.Request{})
-	wantCode(t, err, muster.NotFound)
+	_, err = w.WatchInstances(ctx, &model.InstanceFilter{NodeID: new("nosuch")}, watch.Request{})
+	wantCode(t, err, model.NotFound)
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 )
 
@@ -26,24 +26,24 @@ func (r *Registry) explainer(ctx context.Context, lookUpTag bool) explain.Explai
 	return e
 }
 
-func (f facts) Health(s *muster.Service) (muster.ServiceHealth, string) {
+func (f facts) Health(s *model.Service) (model.ServiceHealth, string) {
 	w := health(f.v, s)
 	return w.Health, w.Reason
 }
 
-func (f facts) Withheld(s *muster.Service) string {
+func (f facts) Withheld(s *model.Service) string {
 	if f.v.HasEntries(s.ID) || !f.IsWithheld(s) {
 		return ""
 	}
 	return f.NotRegistered(s)
 }
 
-func (f facts) Refusals(i *muster.Instance) []*muster.Refusal {
-	refusals, _ := f.Seen(f.ctx).PendingBecause(i, new(muster.MaxPage)) // only a length can be invalid
+func (f facts) Refusals(i *model.Instance) []*model.Refusal {
+	refusals, _ := f.Seen(f.ctx).PendingBecause(i, new(model.MaxPage)) // only a length can be invalid
 	return refusals
 }
 
-func (f facts) Conditions() []*muster.Condition { return f.conditions(f.v) }
+func (f facts) Conditions() []*model.Condition { return f.conditions(f.v) }
 
 func (f facts) FailedPulls() []explain.FailedPull {
 	if !f.v.Scope.All() {
@@ -52,7 +52,7 @@ func (f facts) FailedPulls() []explain.FailedPull {
 	return f.pulls.failures(f.v, f.opts.Now())
 }
 
-func (f facts) Tag(image string) *muster.ImageTag {
+func (f facts) Tag(image string) *model.ImageTag {
 	if !f.lookUpTag {
 		return nil
 	}
@@ -77,32 +77,32 @@ func (f facts) ChangedAt(id string, revision int64) time.Time {
 }
 
 // WhyNode explains the state of a node.
-func (r *Registry) WhyNode(ctx context.Context, n *muster.Node) *muster.Why {
+func (r *Registry) WhyNode(ctx context.Context, n *model.Node) *model.Why {
 	return r.explainer(ctx, false).Node(n)
 }
 
 // WhyInstance explains the state of an instance.
-func (r *Registry) WhyInstance(ctx context.Context, i *muster.Instance) *muster.Why {
+func (r *Registry) WhyInstance(ctx context.Context, i *model.Instance) *model.Why {
 	return r.explainer(ctx, false).Instance(i)
 }
 
 // WhyService explains the state of a service.
-func (r *Registry) WhyService(ctx context.Context, s *muster.Service) *muster.Why {
+func (r *Registry) WhyService(ctx context.Context, s *model.Service) *model.Why {
 	return r.explainer(ctx, false).Service(s)
 }
 
 // WhyApp explains the state of an app.
-func (r *Registry) WhyApp(ctx context.Context, a *muster.App) *muster.Why {
+func (r *Registry) WhyApp(ctx context.Context, a *model.App) *model.Why {
 	return r.explainer(ctx, false).App(a)
 }
 
 // WhyCluster lists the problems of the cluster.
-func (r *Registry) WhyCluster(ctx context.Context) *muster.Why { return r.recentSurvey(ctx, false).Why }
+func (r *Registry) WhyCluster(ctx context.Context) *model.Why { return r.recentSurvey(ctx, false).Why }
 
 // Why explains the node, instance, service or app with an id or name, or returns nil when there is none. With
 // lookUpTag, it asks the registry of the object's image whether its tag has moved. CONFLICT: the name is ambiguous.
-func (r *Registry) Why(ctx context.Context, given string, lookUpTag bool) (*muster.Why, error) {
-	if err := muster.CheckID("id", given); err != nil {
+func (r *Registry) Why(ctx context.Context, given string, lookUpTag bool) (*model.Why, error) {
+	if err := model.CheckID("id", given); err != nil {
 		return nil, err
 	}
 	e := r.explainer(ctx, lookUpTag)
@@ -113,19 +113,19 @@ func (r *Registry) Why(ctx context.Context, given string, lookUpTag bool) (*must
 			return nil, err
 		}
 	}
-	if s := e.View.Service(muster.ServiceID(id)); s != nil {
+	if s := e.View.Service(model.ServiceID(id)); s != nil {
 		return e.Service(s), nil
 	}
-	if i := e.View.Instance(muster.InstanceID(id)); i != nil {
+	if i := e.View.Instance(model.InstanceID(id)); i != nil {
 		return e.Instance(i), nil
 	}
-	if a := e.View.App(muster.AppID(id)); a != nil {
+	if a := e.View.App(model.AppID(id)); a != nil {
 		return e.App(a), nil
 	}
 	if n := e.View.LiveNode(given); n != nil {
 		return e.Node(n), nil
 	}
-	if n := e.LostNode(muster.NodeID(given)); n != nil {
+	if n := e.LostNode(model.NodeID(given)); n != nil {
 		return e.Node(n), nil
 	}
 	return nil, nil
@@ -136,7 +136,7 @@ const CauseDepth = 8
 
 // Cause returns the newest of an object's changes that changed its status or health, or else the newest. changes has
 // the newest first.
-func Cause(changes []*muster.Change) *muster.Change {
+func Cause(changes []*model.Change) *model.Change {
 	for k, c := range changes {
 		switch {
 		case c.Status != c.PreviousStatus,

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/server"
 )
@@ -72,7 +72,7 @@ func TestAdminKey_OverStarts(t *testing.T) {
 		between func(t *testing.T, dir, key string) // two starts, in the first of which the key was used
 		opens   bool                                // what the file has after the second
 		same    bool                                // it has the same key
-		code    muster.Code
+		code    model.Code
 	}{
 		"nothing":          {func(*testing.T, string, string) {}, true, true, ""},
 		"the file is gone": {func(t *testing.T, dir, _ string) { remove(t, server.AdminKeyFile(dir)) }, false, false, ""},
@@ -80,13 +80,13 @@ func TestAdminKey_OverStarts(t *testing.T) {
 			for _, name := range []string{"muster.db", "muster.db-wal", "muster.db-shm"} {
 				remove(t, filepath.Join(dir, name))
 			}
-		}, true, true, muster.Conflict},
+		}, true, true, model.Conflict},
 		"the file has another cluster's key": {func(t *testing.T, dir, _ string) {
 			write(t, server.AdminKeyFile(dir), auth.Key{ID: "k-1", Secret: auth.NewSecret()}.Text(), 0o600)
 		}, false, false, ""},
 		"others can read the file": {func(t *testing.T, dir, key string) {
 			write(t, server.AdminKeyFile(dir), key, 0o644)
-		}, false, false, muster.Forbidden},
+		}, false, false, model.Forbidden},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -107,10 +107,10 @@ func TestAdminKey_OverStarts(t *testing.T) {
 					t.Errorf("the file has a key that opens: %v, the same: %v", opens, now == key)
 				}
 			})
-			if muster.CodeOf(err) != test.code {
+			if model.CodeOf(err) != test.code {
 				t.Errorf("it ended with %v", err)
 			}
-			if test.code == muster.Forbidden && (!strings.Contains(err.Error(), "chmod 600") || strings.Contains(err.Error(), key)) {
+			if test.code == model.Forbidden && (!strings.Contains(err.Error(), "chmod 600") || strings.Contains(err.Error(), key)) {
 				t.Error(err)
 			}
 		})

@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/quorum"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // joinPath is the route at which a server joins, with a token as its key.
@@ -34,13 +34,13 @@ func (t *term) admitServer() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var request joinRequest
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10)).Decode(&request); err != nil {
-			writeError(w, muster.Errorf(muster.Invalid, "this route is for muster server --join-server: %w", err))
+			writeError(w, model.Errorf(model.Invalid, "this route is for muster server --join-server: %w", err))
 			return
 		}
 		answer, err := t.admit(r.Context(), request)
 		if err != nil {
 			t.log.Warn("a server could not join", "from", r.RemoteAddr, "err", err)
-			t.registry.AuditRefused(muster.PrincipalOf(r.Context()), err)
+			t.registry.AuditRefused(model.PrincipalOf(r.Context()), err)
 		}
 		writeResult(w, answer, err)
 	})
@@ -93,19 +93,19 @@ func (t *term) checkJoin(ctx context.Context, r joinRequest) error {
 	}
 	_, _, badAddress := net.SplitHostPort(r.Peer.Address)
 	_, _, badVia := net.SplitHostPort(r.Via)
-	if err := cmp.Or(muster.CheckName("server-name", r.Peer.ID.Name()), badAddress, badVia); err != nil {
-		return muster.Errorf(muster.Invalid, "this route is for muster server --join-server: %w", err)
+	if err := cmp.Or(model.CheckName("server-name", r.Peer.ID.Name()), badAddress, badVia); err != nil {
+		return model.Errorf(model.Invalid, "this route is for muster server --join-server: %w", err)
 	}
 	if r.Peer.ID.VoteOnly() {
 		return nil
 	}
 	if skew > quorum.MaxSkew+holdFactor*t.options.Several.ElectionTimeout { // it may have waited for a leader
-		return muster.Errorf(muster.Conflict, "the clocks of this machine and of the leader are %s apart, so keys and "+
+		return model.Errorf(model.Conflict, "the clocks of this machine and of the leader are %s apart, so keys and "+
 			"leases would end at other times after a take-over: synchronise both, for example with timedatectl "+
 			"set-ntp true, and start again", skew.Round(time.Second))
 	}
 	if flags := quorum.Differing(t.options.shared(), r.Settings); flags != "" {
-		return muster.Errorf(muster.Conflict,
+		return model.Errorf(model.Conflict,
 			"this server would run the cluster with other settings after a take-over: give it the leader's %s", flags)
 	}
 	return nil
@@ -125,7 +125,7 @@ func (t *term) found(ctx context.Context, r joinRequest) (*quorum.Group, error) 
 	}
 	g, leadership, err := quorum.Found(ctx, self, t.cluster, t.groupOptions())
 	if err != nil {
-		return nil, muster.Errorf(muster.Unavailable, "the server could not begin its replicated log: %w", err)
+		return nil, model.Errorf(model.Unavailable, "the server could not begin its replicated log: %w", err)
 	}
 	t.follow(leadership)
 	if err := t.become(g); err != nil {

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 )
 
@@ -48,7 +48,7 @@ func (a *agents) close() { a.client.CloseIdleConnections() }
 
 // target identifies the agent of a node.
 type target struct {
-	uid    muster.NodeUID
+	uid    model.NodeUID
 	addr   string
 	port   int
 	secure bool
@@ -71,9 +71,9 @@ func (a *agents) reach(t target) (client *http.Client, scheme string, err error)
 // Nudge tells an agent that the desired revision of its node has changed.
 func (a *agents) Nudge(ctx context.Context, n registry.Nudge) error {
 	body, err := json.Marshal(struct {
-		Instance        muster.InstanceID `json:"instance"`
-		DesiredRevision int64             `json:"desiredRevision"`
-		Incarnation     int64             `json:"incarnation"`
+		Instance        model.InstanceID `json:"instance"`
+		DesiredRevision int64            `json:"desiredRevision"`
+		Incarnation     int64            `json:"incarnation"`
 	}{n.Instance, n.DesiredRevision, n.Incarnation})
 	if err != nil {
 		return fmt.Errorf("encode the nudge: %w", err)
@@ -88,15 +88,15 @@ func (a *agents) Nudge(ctx context.Context, n registry.Nudge) error {
 }
 
 // Identify asks the agent at the address of a node for its identity.
-func (a *agents) Identify(ctx context.Context, n *muster.Node) (muster.NodeUID, int64, error) {
+func (a *agents) Identify(ctx context.Context, n *model.Node) (model.NodeUID, int64, error) {
 	at := target{n.UID, n.Addr, n.Port, n.Secure}
 	answer, err := a.call(ctx, http.MethodGet, at, "/identity", nil)
 	if err != nil {
 		return "", 0, err
 	}
 	var who struct {
-		UID         muster.NodeUID `json:"uid"`
-		Incarnation int64          `json:"incarnation"`
+		UID         model.NodeUID `json:"uid"`
+		Incarnation int64         `json:"incarnation"`
 	}
 	if err := json.Unmarshal(answer, &who); err != nil {
 		return "", 0, fmt.Errorf("the agent at %s did not identify itself: %w", at.address(), err)

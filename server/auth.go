@@ -13,12 +13,12 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
 // public is the access level of routes that need no access key.
-const public muster.Access = ""
+const public model.Access = ""
 
 // authenticator resolves the caller of a request.
 type authenticator struct {
@@ -32,21 +32,21 @@ func newAuthenticator(s *term) *authenticator {
 
 // authenticate returns the caller of an HTTP request or a WebSocket. The payload of connection_init takes precedence
 // over the Authorization header, which browsers cannot set on a WebSocket.
-func (a *authenticator) authenticate(_ context.Context, r *http.Request, init map[string]any) (muster.Principal, error) {
+func (a *authenticator) authenticate(_ context.Context, r *http.Request, init map[string]any) (model.Principal, error) {
 	addr := remote(r)
 	if a.s.options.Keyless {
-		p := muster.Local()
+		p := model.Local()
 		p.Addr = addr.String()
 		return p, nil
 	}
 	text, err := presented(r, init)
 	if err == nil {
-		var p muster.Principal
+		var p model.Principal
 		if p, err = a.s.registry.Authenticate(text, addr.String()); err == nil {
 			return p, nil
 		}
 	}
-	return muster.Principal{}, a.failed(addr, "authenticate", err)
+	return model.Principal{}, a.failed(addr, "authenticate", err)
 }
 
 // failed counts a failed attempt and returns the error for the caller: err, or LIMIT after too many failures from the
@@ -54,12 +54,12 @@ func (a *authenticator) authenticate(_ context.Context, r *http.Request, init ma
 func (a *authenticator) failed(addr netip.Addr, action string, err error) error {
 	wait := a.throttle.Fail(addr)
 	if wait > 0 {
-		e := muster.Errorf(muster.Limit, "too many failed attempts from your address: wait %s",
+		e := model.Errorf(model.Limit, "too many failed attempts from your address: wait %s",
 			(wait + time.Second - 1).Truncate(time.Second))
 		e.Details = map[string]any{"limit": "failedAttempts"}
 		return e
 	}
-	a.s.registry.AuditRefused(muster.Principal{Addr: addr.String(), Action: action}, err)
+	a.s.registry.AuditRefused(model.Principal{Addr: addr.String(), Action: action}, err)
 	return err
 }
 
@@ -74,10 +74,10 @@ func presented(r *http.Request, init map[string]any) (string, error) {
 	scheme, text, _ := strings.Cut(header, " ")
 	switch {
 	case header == "":
-		return "", muster.Errorf(muster.Unauthenticated,
+		return "", model.Errorf(model.Unauthenticated,
 			"the request has no access key: send one in the header Authorization: Bearer KEY")
 	case !strings.EqualFold(scheme, "Bearer") || text == "":
-		return "", muster.Errorf(muster.Unauthenticated, "the Authorization header must have the form Bearer KEY")
+		return "", model.Errorf(model.Unauthenticated, "the Authorization header must have the form Bearer KEY")
 	}
 	return text, nil
 }
@@ -85,7 +85,7 @@ func presented(r *http.Request, init map[string]any) (string, error) {
 // keyInProtocols returns a key that is offered as a subprotocol of a WebSocket, as a value of Authorization, or "".
 func keyInProtocols(r *http.Request) string {
 	for _, protocol := range websocket.Subprotocols(r) {
-		if encoded, ok := strings.CutPrefix(protocol, muster.KeyProtocolPrefix); ok {
+		if encoded, ok := strings.CutPrefix(protocol, model.KeyProtocolPrefix); ok {
 			key, _ := base64.RawURLEncoding.DecodeString(encoded) // a part of a key is refused like a wrong one
 			return "Bearer " + string(key)
 		}
@@ -121,28 +121,28 @@ func (a *authenticator) guard(route route) http.Handler {
 			refuseCaller(w, err)
 			return
 		}
-		route.handler.ServeHTTP(w, r.WithContext(muster.WithPrincipal(r.Context(), p)))
+		route.handler.ServeHTTP(w, r.WithContext(model.WithPrincipal(r.Context(), p)))
 	})
 }
 
 // wholeCluster refuses an access key with a scope for operations that affect the whole cluster.
-func wholeCluster(p muster.Principal) error {
+func wholeCluster(p model.Principal) error {
 	if p.Scope.Unlimited() {
 		return nil
 	}
-	return muster.Errorf(muster.Forbidden, "the key %s (%s) is limited to a part of the cluster, but this operation affects all of it: use a key without a scope", p.Key, p.Name)
+	return model.Errorf(model.Forbidden, "the key %s (%s) is limited to a part of the cluster, but this operation affects all of it: use a key without a scope", p.Key, p.Name)
 }
 
 // refuseCaller responds with an error. Internal errors are replaced with a general message.
 func refuseCaller(w http.ResponseWriter, err error) {
-	known, ok := errors.AsType[*muster.Error](err)
+	known, ok := errors.AsType[*model.Error](err)
 	if !ok {
-		known = muster.Errorf(muster.Internal, "internal error: see the server's log")
+		known = model.Errorf(model.Internal, "internal error: see the server's log")
 	}
 	switch known.Code {
-	case muster.Unauthenticated:
+	case model.Unauthenticated:
 		w.Header().Set("WWW-Authenticate", "Bearer")
-	case muster.Limit:
+	case model.Limit:
 		w.Header().Set("Retry-After", "6")
 	}
 	w.Header().Set("Connection", "close") // do not read the rest of the body

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -34,7 +34,7 @@ func (a *authority) Rotate(pin string) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if now := a.ca.Pin().String(); pin != "" && pin != now {
-		return muster.Errorf(muster.Conflict,
+		return model.Errorf(model.Conflict,
 			"the certificate authority was already replaced; the current one has the pin %s", now)
 	}
 	next, err := a.ca.Rotate(a.now())
@@ -59,10 +59,10 @@ func (a *authority) current() *auth.CA {
 func (a *authority) Pin() auth.Pin { return a.current().Pin() }
 
 // Authorities returns the trusted authorities, newest first.
-func (a *authority) Authorities() []*muster.CertificateAuthority {
-	var all []*muster.CertificateAuthority
+func (a *authority) Authorities() []*model.CertificateAuthority {
+	var all []*model.CertificateAuthority
 	for i, root := range a.current().Roots() {
-		all = append(all, &muster.CertificateAuthority{
+		all = append(all, &model.CertificateAuthority{
 			Pin: auth.PinOf(root).String(), NotBefore: root.NotBefore, NotAfter: root.NotAfter, Issues: i == 0,
 			Certificate: string(auth.EncodeBundle([]*x509.Certificate{root})),
 		})
@@ -74,7 +74,7 @@ func (a *authority) Authorities() []*muster.CertificateAuthority {
 func (a *authority) trust() auth.Trust { return auth.Trust{Roots: a.current().Roots()} }
 
 // Issue signs the certificate request of a node. An invalid request returns INVALID for the field csr.
-func (a *authority) Issue(csr string, node muster.NodeUID) (certificate, ca string, err error) {
+func (a *authority) Issue(csr string, node model.NodeUID) (certificate, ca string, err error) {
 	public, err := auth.ParseRequest(csr)
 	if err != nil {
 		return "", "", err

@@ -14,8 +14,8 @@ import (
 
 	"github.com/google/renameio/v2"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -75,7 +75,7 @@ func (a *authority) follow(ctx context.Context, cluster string) error {
 	case err != nil:
 		return err
 	case ca == nil:
-		return muster.Errorf(muster.Conflict, "%s is missing: remove this server with muster server remove, empty its "+
+		return model.Errorf(model.Conflict, "%s is missing: remove this server with muster server remove, empty its "+
 			"data directory, and join again", a.path())
 	case a.ca != nil && a.ca.Pin() == ca.Pin():
 		return nil
@@ -138,11 +138,11 @@ func (a *authority) stored(ctx context.Context, cluster string) (*auth.CA, error
 	}
 	ca, err := auth.DecodeCA(text)
 	if err != nil {
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"the certificate authority in the database cannot be read: %w; restore a backup, or start with --new-ca and let every node join again", err)
 	}
 	if ca.ClusterUID() != cluster {
-		return nil, muster.Errorf(muster.Conflict,
+		return nil, model.Errorf(model.Conflict,
 			"the certificate authority in the database is of another cluster: restore a backup, or start with --new-ca and let every node join again")
 	}
 	return ca, nil
@@ -164,11 +164,11 @@ func (a *authority) inFile(cluster string, spare bool) (*auth.CA, error) {
 	}
 	ca, err := auth.DecodeCA(text)
 	if err != nil {
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"the certificate authority %s cannot be read: %w; %s", a.path(), err, remedy)
 	}
 	if ca.ClusterUID() != cluster {
-		return nil, muster.Errorf(muster.Conflict,
+		return nil, model.Errorf(model.Conflict,
 			"%s is the certificate authority of another cluster than the database beside it: %s", a.path(), remedy)
 	}
 	return ca, nil

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -37,7 +37,7 @@ func (b *snapshot) close() error {
 func (t *term) snapshot(ctx context.Context, images bool) (*snapshot, error) {
 	dir, err := os.MkdirTemp(t.options.DataDir, backupTemp)
 	if err != nil {
-		return nil, muster.Errorf(muster.Unavailable,
+		return nil, model.Errorf(model.Unavailable,
 			"there is not enough disk space for a temporary copy of the database: %w", err)
 	}
 	b := &snapshot{dir: dir}
@@ -93,7 +93,7 @@ func (b *snapshot) add(path string) error {
 }
 
 // addImages adds the archives of all images in use, or records that the backup omits them.
-func (b *snapshot) addImages(filesOf func(digest string) []string, state *muster.State, wanted bool) error {
+func (b *snapshot) addImages(filesOf func(digest string) []string, state *model.State, wanted bool) error {
 	added := map[string]bool{}
 	add := func(digest string) error {
 		if !wanted || added[digest] || digest == "" {
@@ -137,14 +137,14 @@ func (b *snapshot) addImages(filesOf func(digest string) []string, state *muster
 }
 
 // pinnedReleases returns the releases whose images and uploads the server retains.
-func pinnedReleases(state *muster.State) []*muster.Release {
+func pinnedReleases(state *model.State) []*model.Release {
 	pinned := map[string]bool{}
 	for _, a := range state.Apps {
 		for _, number := range a.PinnedReleases() {
-			pinned[muster.ReleaseID(a.ID, number)] = true
+			pinned[model.ReleaseID(a.ID, number)] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(state.Releases), func(r *muster.Release) bool { return !pinned[r.ID] })
+	return slices.DeleteFunc(slices.Clone(state.Releases), func(r *model.Release) bool { return !pinned[r.ID] })
 }
 
 // write writes the backup.
@@ -188,7 +188,7 @@ func (c *cancelable) Read(p []byte) (int, error) {
 // have to verify the backup with backup.Read.
 func (t *term) getBackup() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		began, by := time.Now(), muster.PrincipalOf(r.Context())
+		began, by := time.Now(), model.PrincipalOf(r.Context())
 		control := http.NewResponseController(w)
 		_ = control.SetWriteDeadline(time.Now().Add(snapshotTime + imageStall))
 		b, err := t.snapshotFor(r)
@@ -206,7 +206,7 @@ func (t *term) getBackup() http.Handler {
 		}
 		t.log.Info("a backup was sent", "key", by.Key,
 			"revision", b.manifest.Revision, "bytes", out.n, "took", time.Since(began))
-		t.backups.note(r.Context(), &muster.Backup{At: b.manifest.CreatedAt, Revision: b.manifest.Revision, Size: out.n, Target: "muster backup create"})
+		t.backups.note(r.Context(), &model.Backup{At: b.manifest.CreatedAt, Revision: b.manifest.Revision, Size: out.n, Target: "muster backup create"})
 	})
 }
 
@@ -214,7 +214,7 @@ func (t *term) getBackup() http.Handler {
 const snapshotTime = 10 * time.Minute
 
 func (t *term) snapshotFor(r *http.Request) (*snapshot, error) {
-	if err := wholeCluster(muster.PrincipalOf(r.Context())); err != nil {
+	if err := wholeCluster(model.PrincipalOf(r.Context())); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), snapshotTime)

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/model"
 )
 
 // BackupOptions are the settings of scheduled backups. The zero value disables them.
@@ -33,7 +33,7 @@ type backups struct {
 	target backup.Target // nil: no schedule
 
 	mu      sync.Mutex
-	last    *muster.Backup
+	last    *model.Backup
 	failure string    // error of the last attempt; empty: it succeeded
 	since   time.Time // time of the first consecutive failure
 }
@@ -42,7 +42,7 @@ type backups struct {
 func (b *backups) open(ctx context.Context) (err error) {
 	if to := b.s.options.Backup.To; to != "" {
 		if b.target, err = backup.OpenTarget(to); err != nil {
-			return muster.InvalidField("backup-to", "%v", err)
+			return model.InvalidField("backup-to", "%v", err)
 		}
 	}
 	b.last, err = b.s.store.LastBackup(ctx)
@@ -50,7 +50,7 @@ func (b *backups) open(ctx context.Context) (err error) {
 }
 
 // Last returns the last completed backup, or nil if there is none.
-func (b *backups) Last() *muster.Backup {
+func (b *backups) Last() *model.Backup {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.last
@@ -68,7 +68,7 @@ func (b *backups) Late() (reason string, since time.Time) {
 
 // note records a completed backup in memory and in the database. An error is only logged, because the backup itself is
 // valid.
-func (b *backups) note(ctx context.Context, made *muster.Backup) {
+func (b *backups) note(ctx context.Context, made *model.Backup) {
 	b.mu.Lock()
 	b.last = made
 	b.mu.Unlock()
@@ -184,6 +184,6 @@ func (b *backups) make(ctx context.Context, series backup.Series) error {
 	b.s.log.Info("a backup was written", "target", b.target.String(),
 		"name", name, "bytes", size, "took", time.Since(began))
 	b.note(ctx,
-		&muster.Backup{At: m.CreatedAt, Revision: m.Revision, Size: size, Target: b.target.String() + "/" + name})
+		&model.Backup{At: m.CreatedAt, Revision: m.Revision, Size: size, Target: b.target.String() + "/" + name})
 	return nil
 }

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -25,7 +25,7 @@ func TestBackup_ScheduleRetriesAndPrunes(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, condition := range h.Conditions {
-			if condition.Name == muster.BackupLate && strings.Contains(condition.Reason, place) {
+			if condition.Name == model.BackupLate && strings.Contains(condition.Reason, place) {
 				return true
 			}
 		}
@@ -154,8 +154,8 @@ func TestBackup_IsWrittenWhenANodeRevealsARestore(t *testing.T) {
 		}
 	}
 	eventually(t, "the first backup is written", written(1))
-	in := muster.RegisterNodeInput{
-		ID: "a", Hostname: "a", Addr: "127.0.0.1", Port: 1, Role: muster.Compute, CPUCount: 1, MemoryMB: 1024, Incarnation: 1,
+	in := model.RegisterNodeInput{
+		ID: "a", Hostname: "a", Addr: "127.0.0.1", Port: 1, Role: model.Compute, CPUCount: 1, MemoryMB: 1024, Incarnation: 1,
 	}
 	joined, err := c.RegisterNode(t.Context(), in)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/server"
 )
@@ -50,7 +50,7 @@ func TestBackup_RestoresTheServer(t *testing.T) {
 	for n := range 4 {
 		writers.Go(func() {
 			for i := 0; ctx.Err() == nil; i++ {
-				if _, err := c.LabelNode(ctx, muster.LabelInput{ID: "n1", Set: muster.Map{fmt.Sprint("w", n): fmt.Sprint(i)}}); err != nil && ctx.Err() == nil {
+				if _, err := c.LabelNode(ctx, model.LabelInput{ID: "n1", Set: model.Map{fmt.Sprint("w", n): fmt.Sprint(i)}}); err != nil && ctx.Err() == nil {
 					t.Error(err)
 				}
 			}
@@ -80,7 +80,7 @@ func TestBackup_RestoresTheServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer again.Close()
-	nodes, err := again.Nodes(t.Context(), nil, muster.PageInput{})
+	nodes, err := again.Nodes(t.Context(), nil, model.PageInput{})
 	if err != nil || nodes.TotalCount != 1 {
 		t.Errorf("nodes: %+v, %v", nodes, err)
 	}
@@ -123,20 +123,20 @@ func TestRestore_Refuses(t *testing.T) {
 	for _, c := range []struct {
 		name, dir string
 		data      []byte
-		want      muster.Code
+		want      model.Code
 		says      string
 	}{
-		{"truncated", t.TempDir(), good[:len(good)-1], muster.Invalid, "copy it again"},
-		{"changed", t.TempDir(), changed, muster.Invalid, "copy it again"},
-		{"something else", t.TempDir(), []byte("hello"), muster.Invalid, "not a backup"},
-		{"into a directory with something in it", used, good, muster.Conflict, "not empty: it has notes"},
+		{"truncated", t.TempDir(), good[:len(good)-1], model.Invalid, "copy it again"},
+		{"changed", t.TempDir(), changed, model.Invalid, "copy it again"},
+		{"something else", t.TempDir(), []byte("hello"), model.Invalid, "not a backup"},
+		{"into a directory with something in it", used, good, model.Conflict, "not empty: it has notes"},
 		{"after an interrupted restore", interrupted, good, "", ""},
 		{"after a crash during a backup", crashed, good, "", ""},
-		{"twice", interrupted, good, muster.Conflict, "not empty"},
+		{"twice", interrupted, good, model.Conflict, "not empty"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := server.RestoreBackup(t.Context(), bytes.NewReader(c.data), c.dir)
-			if muster.CodeOf(err) != c.want || err != nil && !strings.Contains(err.Error(), c.says) {
+			if model.CodeOf(err) != c.want || err != nil && !strings.Contains(err.Error(), c.says) {
 				t.Errorf("got %v", err)
 			}
 			if _, err := os.Stat(filepath.Join(c.dir, "restoring")); err == nil {

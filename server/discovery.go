@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -58,15 +58,15 @@ func (t *term) targets(r *http.Request) ([]byte, error) {
 	q := r.URL.Query()
 	for name := range q {
 		if !slices.Contains(discoveryParameters(), name) {
-			return nil, muster.InvalidField(name, "unknown parameter; use any of %s",
+			return nil, model.InvalidField(name, "unknown parameter; use any of %s",
 				strings.Join(discoveryParameters(), ", "))
 		}
 	}
 	include := q.Get("include")
 	if include != "" && include != "unhealthy" {
-		return nil, muster.InvalidField("include", "%q is not supported; use unhealthy, or omit the parameter", include)
+		return nil, model.InvalidField("include", "%q is not supported; use unhealthy, or omit the parameter", include)
 	}
-	f := muster.RegistrationFilter{Cluster: q.Get("cluster"), Protocol: q.Get("protocol"), Service: q.Get("service"), Address: q.Get("address")}
+	f := model.RegistrationFilter{Cluster: q.Get("cluster"), Protocol: q.Get("protocol"), Service: q.Get("service"), Address: q.Get("address")}
 	found, err := t.registry.Registrations(f, false)
 	if err != nil {
 		return nil, err
@@ -76,9 +76,9 @@ func (t *term) targets(r *http.Request) ([]byte, error) {
 	for _, e := range found.Entries {
 		t := registration.Target{Registration: &e.Registration}
 		if all {
-			t.Health = string(muster.HealthOK)
-			if e.Status == muster.EntryStale {
-				t.Health = string(muster.EntryStale)
+			t.Health = string(model.HealthOK)
+			if e.Status == model.EntryStale {
+				t.Health = string(model.EntryStale)
 			}
 		}
 		targets = append(targets, t)
@@ -96,11 +96,11 @@ func (t *term) targets(r *http.Request) ([]byte, error) {
 }
 
 func refuseDiscovery(w http.ResponseWriter, err error) {
-	known, ok := errors.AsType[*muster.Error](err)
+	known, ok := errors.AsType[*model.Error](err)
 	if !ok {
-		known = muster.Errorf(muster.Internal, "internal error: see the server's log")
+		known = model.Errorf(model.Internal, "internal error: see the server's log")
 	}
-	if known.Code == muster.Unavailable {
+	if known.Code == model.Unavailable {
 		w.Header().Set("Retry-After", "5")
 	}
 	writeError(w, known)

@@ -5,16 +5,16 @@ import (
 	"maps"
 	"net/http"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // writeError responds with a GraphQL error body and the HTTP status of the error's code.
-func writeError(w http.ResponseWriter, e *muster.Error) {
+func writeError(w http.ResponseWriter, e *model.Error) {
 	writeErrorStatus(w, e.Code.HTTPStatus(), e)
 }
 
 // writeErrorStatus is writeError with a more precise status than that of the code.
-func writeErrorStatus(w http.ResponseWriter, status int, e *muster.Error) {
+func writeErrorStatus(w http.ResponseWriter, status int, e *model.Error) {
 	type graphQLError struct {
 		Message    string         `json:"message"`
 		Extensions map[string]any `json:"extensions"`

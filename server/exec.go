@@ -12,8 +12,8 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/keepalive"
+	"github.com/muster-cloud/muster/model"
 )
 
 // The limits of commands in instances.
@@ -36,9 +36,9 @@ type execs struct {
 // execSession is the session of one command. An agent joins it once, with the session's id and the access key of the
 // node. The session ends when the key of either side becomes invalid.
 type execSession struct {
-	by    muster.Principal // the caller
-	agent muster.Principal // the agent; zero until it has joined
-	node  muster.NodeUID
+	by    model.Principal // the caller
+	agent model.Principal // the agent; zero until it has joined
+	node  model.NodeUID
 	came  chan execAgent
 	end   context.CancelCauseFunc
 	flow  atomic.Bool // whether the caller supports ExecFlowProtocol
@@ -47,15 +47,15 @@ type execSession struct {
 // execAgent is an agent that joins a session.
 type execAgent struct {
 	conn *websocket.Conn
-	by   muster.Principal
+	by   model.Principal
 }
 
 // These errors tell the caller that a session ended because an access key became invalid. They are sent in close
 // frames, which are limited to 123 bytes.
 var (
-	errCallerExpelled = muster.Errorf(muster.Forbidden,
+	errCallerExpelled = model.Errorf(model.Forbidden,
 		"the access key was revoked, has expired or has a new secret: use a valid key")
-	errAgentExpelled = muster.Errorf(muster.Unavailable,
+	errAgentExpelled = model.Errorf(model.Unavailable,
 		"the key of the instance's node was revoked, has expired or has a new secret")
 )
 
@@ -65,7 +65,7 @@ func (t *term) exec() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Context()))
 		defer cancel(nil)
-		p := muster.PrincipalOf(r.Context())
+		p := model.PrincipalOf(r.Context())
 		defer atExpiry(p, func() { cancel(errCallerExpelled) })()
 		id, session, err := t.execs.begin(p, cancel)
 		if err != nil {
@@ -73,12 +73,12 @@ func (t *term) exec() http.Handler {
 			return
 		}
 		defer t.execs.end(id)
-		caller, err := t.upgradeExec(w, r, execSuspended, muster.ExecFlowProtocol, muster.ExecProtocol)
+		caller, err := t.upgradeExec(w, r, execSuspended, model.ExecFlowProtocol, model.ExecProtocol)
 		if err != nil {
 			return // upgradeExec has responded
 		}
 		defer func() { _ = caller.Close() }()
-		session.flow.Store(caller.Subprotocol() == muster.ExecFlowProtocol)
+		session.flow.Store(caller.Subprotocol() == model.ExecFlowProtocol)
 		if err := t.execOver(ctx, r.PathValue("instance"), id, session, caller); err != nil {
 			t.registry.AuditRefused(p, err)
 			farewell(caller, err)
@@ -95,7 +95,7 @@ func endedByKey(ctx context.Context) error {
 }
 
 // atExpiry calls f when the access key of a principal expires, unless stop is called before.
-func atExpiry(p muster.Principal, f func()) (stop func()) {
+func atExpiry(p model.Principal, f func()) (stop func()) {
 	if p.Expires.IsZero() {
 		return func() {}
 	}
@@ -112,7 +112,7 @@ func (t *term) execOver(ctx context.Context, instance, id string, session *execS
 	request.Session = id
 	asked, cancel := context.WithTimeout(ctx, execAsk)
 	defer cancel()
-	node, err := t.registry.Exec(asked, muster.InstanceID(instance), request)
+	node, err := t.registry.Exec(asked, model.InstanceID(instance), request)
 	if ended := endedByKey(ctx); ended != nil {
 		return ended
 	}
@@ -131,16 +131,16 @@ func (t *term) execOver(ctx context.Context, instance, id string, session *execS
 		if ended := endedByKey(ctx); ended != nil {
 			return ended
 		}
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"the agent did not connect the command's streams within %s: try again", execAsk)
 	}
 }
 
-func readExecRequest(caller *websocket.Conn) (request muster.ExecRequest, err error) {
+func readExecRequest(caller *websocket.Conn) (request model.ExecRequest, err error) {
 	caller.SetReadLimit(maxExecAsk)
 	_ = caller.SetReadDeadline(time.Now().Add(execAsk))
 	if err := caller.ReadJSON(&request); err != nil {
-		return request, muster.Errorf(muster.Invalid,
+		return request, model.Errorf(model.Invalid,
 			"the first message must be the request as JSON, with the command to run")
 	}
 	return request, request.Validate()
@@ -149,15 +149,15 @@ func readExecRequest(caller *websocket.Conn) (request muster.ExecRequest, err er
 // execAgent accepts the connection of an agent for the streams of a command: GET /exec/sessions/{session}.
 func (t *term) execAgent() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		p := muster.PrincipalOf(r.Context())
+		p := model.PrincipalOf(r.Context())
 		session := t.execs.find(r.PathValue("session"), p)
 		if session == nil {
-			writeError(w, muster.Errorf(muster.NotFound, "the session does not exist or has ended"))
+			writeError(w, model.Errorf(model.NotFound, "the session does not exist or has ended"))
 			return
 		}
-		protocols := []string{muster.ExecProtocol}
+		protocols := []string{model.ExecProtocol}
 		if session.flow.Load() {
-			protocols = []string{muster.ExecFlowProtocol, muster.ExecProtocol}
+			protocols = []string{model.ExecFlowProtocol, model.ExecProtocol}
 		}
 		agent, err := t.upgradeExec(w, r, 0, protocols...)
 		if err != nil {
@@ -179,11 +179,11 @@ func (t *term) upgradeExec(w http.ResponseWriter, r *http.Request, suspended tim
 }
 
 // begin creates a session. It returns LIMIT if there are too many.
-func (e *execs) begin(by muster.Principal, end context.CancelCauseFunc) (string, *execSession, error) {
+func (e *execs) begin(by model.Principal, end context.CancelCauseFunc) (string, *execSession, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if len(e.sessions) >= maxExecs {
-		err := muster.Errorf(muster.Limit,
+		err := model.Errorf(model.Limit,
 			"the limit of %d concurrent commands in instances is reached: end some, or retry later", maxExecs)
 		err.Details = map[string]any{"limit": "execs"}
 		return "", nil, err
@@ -199,21 +199,21 @@ func (e *execs) begin(by muster.Principal, end context.CancelCauseFunc) (string,
 }
 
 // expect sets the node whose agent may join the session.
-func (e *execs) expect(s *execSession, node muster.NodeUID) {
+func (e *execs) expect(s *execSession, node model.NodeUID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s.node = node
 }
 
 // bind sets the agent of a session, so that the session ends when the agent's key becomes invalid.
-func (e *execs) bind(s *execSession, agent muster.Principal) {
+func (e *execs) bind(s *execSession, agent model.Principal) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s.agent = agent
 }
 
 // find returns a session that the agent may join, or nil.
-func (e *execs) find(id string, p muster.Principal) *execSession {
+func (e *execs) find(id string, p model.Principal) *execSession {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := e.sessions[id]
@@ -230,13 +230,13 @@ func (e *execs) handOver(id string, agent execAgent) error {
 	defer e.mu.Unlock()
 	s := e.sessions[id]
 	if s == nil {
-		return muster.Errorf(muster.NotFound, "the session has ended")
+		return model.Errorf(model.NotFound, "the session has ended")
 	}
 	select {
 	case s.came <- agent: // the channel has room for the first agent
 		return nil
 	default:
-		return muster.Errorf(muster.Conflict, "another agent has already joined the session")
+		return model.Errorf(model.Conflict, "another agent has already joined the session")
 	}
 }
 
@@ -254,7 +254,7 @@ func (e *execs) end(id string) {
 }
 
 // expel ends the sessions whose caller or agent is no longer admitted.
-func (e *execs) expel(admitted func(muster.Principal) bool) {
+func (e *execs) expel(admitted func(model.Principal) bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, s := range e.sessions {
@@ -286,9 +286,9 @@ const (
 // farewell sends an error to a peer and closes the session. The reason in a close frame is limited to 123 bytes, so the
 // error is a separate message.
 func farewell(conn *websocket.Conn, err error) {
-	known, ok := errors.AsType[*muster.Error](err)
+	known, ok := errors.AsType[*model.Error](err)
 	if !ok {
-		known = muster.Errorf(muster.Internal, "internal error: see the server's log")
+		known = model.Errorf(model.Internal, "internal error: see the server's log")
 	}
 	if message, err := json.Marshal(map[string]any{"code": known.Code, "message": known.Error()}); err == nil {
 		_ = conn.SetWriteDeadline(time.Now().Add(time.Second))

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func (w *town) client(key string) *client.Client {
@@ -33,36 +33,36 @@ func (w *town) command(createKey func() string) *commanded {
 	w.t.Helper()
 	name := fmt.Sprintf("a-%d", w.next())
 	key, uid := w.join(name)
-	id := muster.InstanceID(w.launch(name))
+	id := model.InstanceID(w.launch(name))
 	agent := w.client(key)
 	i, err := w.client(w.keys[admin]).Instance(w.t.Context(), id)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	epoch := w.must(admin, `{ serverInfo { epoch } }`, "serverInfo", "epoch")
-	if _, err := agent.ReportInstances(w.t.Context(), muster.ReportInstancesInput{
-		UID: muster.NodeUID(uid), Incarnation: 1, Sequence: 1, Epoch: epoch,
-		Instances: []muster.InstanceReportInput{{Machine: i.Machine, Epoch: epoch, ID: id, Generation: 1, Status: muster.Running}},
+	if _, err := agent.ReportInstances(w.t.Context(), model.ReportInstancesInput{
+		UID: model.NodeUID(uid), Incarnation: 1, Sequence: 1, Epoch: epoch,
+		Instances: []model.InstanceReportInput{{Machine: i.Machine, Epoch: epoch, ID: id, Generation: 1, Status: model.Running}},
 	}); err != nil {
 		w.t.Fatal(err)
 	}
 	began, over := make(chan struct{}), make(chan struct{})
-	asked := make(chan muster.AgentRequest, 1)
+	asked := make(chan model.AgentRequest, 1)
 	requests, cancel := context.WithCancel(w.t.Context())
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
-		_ = agent.AgentRequests(requests, muster.NodeUID(uid), 1, func(r muster.AgentRequest) { asked <- r })
+		_ = agent.AgentRequests(requests, model.NodeUID(uid), 1, func(r model.AgentRequest) { asked <- r })
 	}()
 	go func() {
 		defer close(over)
 		select {
 		case r := <-asked:
-			_, _ = agent.AnswerAgentRequest(requests, muster.AgentAnswerInput{UID: muster.NodeUID(uid), Incarnation: 1, ID: r.ID})
-			_ = agent.ServeExec(requests, r.Exec.Session, func(ctx context.Context, _ client.ExecStreams) muster.ExecExited {
+			_, _ = agent.AnswerAgentRequest(requests, model.AgentAnswerInput{UID: model.NodeUID(uid), Incarnation: 1, ID: r.ID})
+			_ = agent.ServeExec(requests, r.Exec.Session, func(ctx context.Context, _ client.ExecStreams) model.ExecExited {
 				close(began)
 				<-ctx.Done()
-				return muster.ExecExited{Code: 137}
+				return model.ExecExited{Code: 137}
 			})
 		case <-requests.Done():
 		}
@@ -73,11 +73,11 @@ func (w *town) command(createKey func() string) *commanded {
 	calls := w.client(caller)
 	go func() {
 		for {
-			_, err := calls.Exec(requests, id, muster.ExecRequest{Command: []string{"sleep"}}, client.ExecStreams{})
+			_, err := calls.Exec(requests, id, model.ExecRequest{Command: []string{"sleep"}}, client.ExecStreams{})
 			select {
 			case <-began:
 			default:
-				if muster.CodeOf(err) == muster.Unavailable && requests.Err() == nil {
+				if model.CodeOf(err) == model.Unavailable && requests.Err() == nil {
 					time.Sleep(10 * time.Millisecond)
 					continue // its agent has not come yet
 				}
@@ -104,14 +104,14 @@ func TestExec_EndsWithAKey(t *testing.T) {
 	for name, test := range map[string]struct {
 		lasts time.Duration // the caller's key; 0: until it is ended
 		end   func(*commanded)
-		want  muster.Code
+		want  model.Code
 	}{
-		"its caller's is revoked": {0, func(c *commanded) { revoke(c.caller) }, muster.Forbidden},
+		"its caller's is revoked": {0, func(c *commanded) { revoke(c.caller) }, model.Forbidden},
 		"its caller's has a new secret": {0, func(c *commanded) {
 			w.must(admin, fmt.Sprintf(`mutation { rotateAccessKey(input: {id: %q}) { revision } }`, idOf(c.caller)))
-		}, muster.Forbidden},
-		"its caller's expires":  {keyLife, func(*commanded) {}, muster.Forbidden},
-		"its node's is revoked": {0, func(c *commanded) { revoke(c.node) }, muster.Unavailable},
+		}, model.Forbidden},
+		"its caller's expires":  {keyLife, func(*commanded) {}, model.Forbidden},
+		"its node's is revoked": {0, func(c *commanded) { revoke(c.node) }, model.Unavailable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			defer func(before *testing.T) { w.t = before }(w.t)
@@ -127,7 +127,7 @@ func TestExec_EndsWithAKey(t *testing.T) {
 			late := time.After(test.lasts + 10*time.Second)
 			select {
 			case err := <-c.left:
-				if muster.CodeOf(err) != test.want {
+				if model.CodeOf(err) != test.want {
 					t.Errorf("its caller got %v, want %s", err, test.want)
 				}
 			case <-late:

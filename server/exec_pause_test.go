@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -58,35 +58,35 @@ func TestExec_OutlastsPauses(t *testing.T) {
 	t.Cleanup(func() { _ = stop() }) // after the cases, which run at once
 	c := connect(t, s)
 	commands := map[string]execute{
-		"ends": func(context.Context, muster.ExecRequest, client.ExecStreams) muster.ExecExited {
-			return muster.ExecExited{}
+		"ends": func(context.Context, model.ExecRequest, client.ExecStreams) model.ExecExited {
+			return model.ExecExited{}
 		},
-		"quiet": func(ctx context.Context, _ muster.ExecRequest, _ client.ExecStreams) muster.ExecExited {
+		"quiet": func(ctx context.Context, _ model.ExecRequest, _ client.ExecStreams) model.ExecExited {
 			select {
 			case <-time.After(long):
-				return muster.ExecExited{Code: 7}
+				return model.ExecExited{Code: 7}
 			case <-ctx.Done():
-				return muster.ExecExited{Code: 1}
+				return model.ExecExited{Code: 1}
 			}
 		},
-		"writes": func(_ context.Context, _ muster.ExecRequest, streams client.ExecStreams) muster.ExecExited {
+		"writes": func(_ context.Context, _ model.ExecRequest, streams client.ExecStreams) model.ExecExited {
 			n, _ := streams.Stdout.Write(make([]byte, much))
-			return muster.ExecExited{Code: 7 * n / much}
+			return model.ExecExited{Code: 7 * n / much}
 		},
-		"reads late": func(_ context.Context, _ muster.ExecRequest, streams client.ExecStreams) muster.ExecExited {
+		"reads late": func(_ context.Context, _ model.ExecRequest, streams client.ExecStreams) model.ExecExited {
 			n, _ := io.Copy(streams.Stdout, &waiting{streams.Stdin, time.After(long)})
-			return muster.ExecExited{Code: 7 * int(n) / much}
+			return model.ExecExited{Code: 7 * int(n) / much}
 		},
-		"writes without reading": func(_ context.Context, _ muster.ExecRequest, streams client.ExecStreams) muster.ExecExited {
+		"writes without reading": func(_ context.Context, _ model.ExecRequest, streams client.ExecStreams) model.ExecExited {
 			n, _ := io.Copy(streams.Stdout, &waiting{bytes.NewReader(make([]byte, much)), time.After(long)})
-			return muster.ExecExited{Code: 7 * int(n) / much}
+			return model.ExecExited{Code: 7 * int(n) / much}
 		},
 	}
-	id := withAgent(t, c, func(ctx context.Context, request muster.ExecRequest, streams client.ExecStreams) muster.ExecExited {
+	id := withAgent(t, c, func(ctx context.Context, request model.ExecRequest, streams client.ExecStreams) model.ExecExited {
 		return commands[request.Command[0]](ctx, request, streams)
 	})
 	eventually(t, "the agent has come", func() bool {
-		_, err := c.Exec(t.Context(), id, muster.ExecRequest{Command: []string{"ends"}}, client.ExecStreams{})
+		_, err := c.Exec(t.Context(), id, model.ExecRequest{Command: []string{"ends"}}, client.ExecStreams{})
 		return err == nil
 	})
 	// With t.Parallel, a case could start after its pause has ended.
@@ -111,7 +111,7 @@ func TestExec_OutlastsPauses(t *testing.T) {
 				if test.pause > 0 {
 					out.until = time.After(test.pause)
 				}
-				exited, err := c.Exec(t.Context(), id, muster.ExecRequest{Command: []string{test.command}}, client.ExecStreams{Stdin: test.stdin, Stdout: &out})
+				exited, err := c.Exec(t.Context(), id, model.ExecRequest{Command: []string{test.command}}, client.ExecStreams{Stdin: test.stdin, Stdout: &out})
 				if err != nil || exited.Code != 7 || out.Len() != test.comes {
 					t.Errorf("%d bytes came, then %+v, %v", out.Len(), exited, err)
 				}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // execPeer is the connection to the caller or the agent of a session.
@@ -65,9 +65,9 @@ func join(ctx context.Context, caller, agent *execPeer, ping time.Duration) {
 	var pings, relays sync.WaitGroup
 	pings.Go(func() { caller.keepAlive(ctx, ping) })
 	pings.Go(func() { agent.keepAlive(ctx, ping) })
-	if caller.Subprotocol() == muster.ExecFlowProtocol && agent.Subprotocol() != muster.ExecFlowProtocol {
-		b, _ := json.Marshal(muster.ExecGrant{Bytes: math.MaxInt64}) // cannot fail
-		_ = caller.write(websocket.BinaryMessage, append([]byte{muster.ExecCredit}, b...))
+	if caller.Subprotocol() == model.ExecFlowProtocol && agent.Subprotocol() != model.ExecFlowProtocol {
+		b, _ := json.Marshal(model.ExecGrant{Bytes: math.MaxInt64}) // cannot fail
+		_ = caller.write(websocket.BinaryMessage, append([]byte{model.ExecCredit}, b...))
 	}
 	relays.Go(func() {
 		code, text := relay(caller, agent)
@@ -90,7 +90,7 @@ const dismissTime = 200 * time.Millisecond
 
 // relay forwards messages until the sender leaves, and returns its close code and reason.
 func relay(from, to *execPeer) (code int, text string) {
-	from.SetReadLimit(muster.MaxExecMessage)
+	from.SetReadLimit(model.MaxExecMessage)
 	_ = from.SetReadDeadline(time.Time{})
 	lost := false // the receiver has left
 	for {

@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 	"github.com/muster-cloud/muster/registry"
 )
@@ -119,7 +119,7 @@ func (d *discovery) Keep(entries []registry.FeedEntry) {
 }
 
 // Update changes some of the entries that Keep set.
-func (d *discovery) Update(changed []registry.FeedEntry, removed []*muster.Registration) {
+func (d *discovery) Update(changed []registry.FeedEntry, removed []*model.Registration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.kept == nil {
@@ -139,8 +139,8 @@ func (d *discovery) Update(changed []registry.FeedEntry, removed []*muster.Regis
 
 // sort divides entries into those to publish, by subject, and the subjects of those to leave in the feed until they
 // expire.
-func (d *discovery) sort(entries []registry.FeedEntry) (wanted map[string]*muster.Registration, spared []string) {
-	wanted = make(map[string]*muster.Registration, len(entries))
+func (d *discovery) sort(entries []registry.FeedEntry) (wanted map[string]*model.Registration, spared []string) {
+	wanted = make(map[string]*model.Registration, len(entries))
 	for _, e := range entries {
 		if subject := registration.Subject(e.Registration); e.Refresh || d.kept[subject] {
 			wanted[subject] = e.Registration
@@ -355,26 +355,26 @@ func (d *discovery) Flaw() (string, time.Time) {
 
 // Verify compares the feed with the entries that this cluster should have there, and repairs it if repair is true. It
 // returns CONFLICT if the server publishes nothing to JetStream.
-func (d *discovery) Verify(ctx context.Context, repair bool) ([]muster.FeedFinding, error) {
+func (d *discovery) Verify(ctx context.Context, repair bool) ([]model.FeedFinding, error) {
 	if d.kind() != registration.JetStream {
-		return nil, muster.Errorf(muster.Conflict, "the server does not publish to JetStream, so there is nothing to verify: set --registration-publish=jetstream")
+		return nil, model.Errorf(model.Conflict, "the server does not publish to JetStream, so there is nothing to verify: set --registration-publish=jetstream")
 	}
 	if fault := d.reachability.streamFault(); fault != "" {
-		return nil, muster.Errorf(muster.Unavailable, "%s", fault)
+		return nil, model.Errorf(model.Unavailable, "%s", fault)
 	}
 	if refusal, _ := d.feed.Keeper.Flaw(); refusal != "" && repair {
-		return nil, muster.Errorf(muster.Conflict, "the discovery feed cannot be repaired: %s", refusal)
+		return nil, model.Errorf(model.Conflict, "the discovery feed cannot be repaired: %s", refusal)
 	}
 	found, err := d.feed.Verify(ctx, repair)
 	if errors.Is(err, registration.ErrUnavailable) {
-		return nil, muster.Errorf(muster.Unavailable, "%w", err)
+		return nil, model.Errorf(model.Unavailable, "%w", err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	findings := make([]muster.FeedFinding, len(found))
+	findings := make([]model.FeedFinding, len(found))
 	for i, f := range found {
-		findings[i] = muster.FeedFinding{Subject: f.Subject, Damage: string(f.Damage)}
+		findings[i] = model.FeedFinding{Subject: f.Subject, Damage: string(f.Damage)}
 	}
 	return findings, nil
 }

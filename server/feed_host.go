@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/feedcluster"
-	"github.com/muster-cloud/muster/internal/quorum"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
+	"github.com/muster-cloud/muster/server/internal/feedcluster"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // refillMark replaces the layout of the feed in the database of a server that was recovered.
@@ -56,7 +56,7 @@ func (t *term) foundFeed(ctx context.Context, self quorum.Peer) error {
 	own := cmp.Or(t.options.Feed.Stream, registration.DefaultStream)
 	others := slices.DeleteFunc(t.feedHost.Streams(), func(name string) bool { return name == own })
 	if len(others) > 0 {
-		return muster.Errorf(muster.Conflict, "the built-in NATS server of %s has streams of other programs (%.200s), "+
+		return model.Errorf(model.Conflict, "the built-in NATS server of %s has streams of other programs (%.200s), "+
 			"and several servers store only the discovery feed: move them to a NATS server of your own, delete them "+
 			"here, and join again", self.ID.Name(), strings.Join(others, ", "))
 	}

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	feedwire "github.com/muster-cloud/muster/registration"
 	"github.com/muster-cloud/muster/server"
 )
@@ -90,10 +90,10 @@ func (w *watched) removal(t *testing.T, address string) (found client.Event) {
 	return found
 }
 
-func shareable(address string, priority int, ttl time.Duration) muster.RegisterInput {
-	return muster.RegisterInput{
+func shareable(address string, priority int, ttl time.Duration) model.RegisterInput {
+	return model.RegisterInput{
 		Cluster: "prod", Protocol: "http", Service: "web", Address: address, Port: new(80), Priority: &priority,
-		TTL: &ttl, Annotations: muster.Map{"zone": address},
+		TTL: &ttl, Annotations: model.Map{"zone": address},
 	}
 }
 
@@ -105,12 +105,12 @@ func TestFeed_OfTwoClustersOneGoesAway(t *testing.T) {
 	leaving, leavingUID, leave := sharing(t, url)
 	staying, stayingUID, _ := sharing(t, url)
 	eventually(t, "the stream was read to its end", func() bool { // answers are incomplete until then
-		found, err := staying.Registrations(t.Context(), muster.RegistrationFilter{}, false)
+		found, err := staying.Registrations(t.Context(), model.RegistrationFilter{}, false)
 		return err == nil && found.Complete
 	})
 	seen := watchFeed(t, staying)
 	const only, taken, both = "192.0.2.1", "192.0.2.2", "192.0.2.3"
-	for _, in := range []muster.RegisterInput{shareable(only, 10, 2*time.Second), shareable(taken, 20, time.Hour), shareable(both, 30, 2*time.Second)} {
+	for _, in := range []model.RegisterInput{shareable(only, 10, 2*time.Second), shareable(taken, 20, time.Hour), shareable(both, 30, 2*time.Second)} {
 		if _, err := leaving.Register(t.Context(), in); err != nil {
 			t.Fatal(err)
 		}
@@ -119,7 +119,7 @@ func TestFeed_OfTwoClustersOneGoesAway(t *testing.T) {
 		t.Fatal(err)
 	}
 	look := func() map[string]*client.Entry {
-		found, err := staying.Registrations(t.Context(), muster.RegistrationFilter{Service: "web"}, false)
+		found, err := staying.Registrations(t.Context(), model.RegistrationFilter{Service: "web"}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -139,7 +139,7 @@ func TestFeed_OfTwoClustersOneGoesAway(t *testing.T) {
 	if e := look(); e[only].Own || e[only].Origin != leavingUID || e[both].Priority != 40 || !e[both].Own {
 		t.Errorf("found %+v and %+v", e[only], e[both])
 	}
-	where := muster.DeregisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: taken, Port: new(80)}
+	where := model.DeregisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: taken, Port: new(80)}
 	if _, err := leaving.Deregister(t.Context(), where); err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	feedwire "github.com/muster-cloud/muster/registration"
 )
 
@@ -40,7 +40,7 @@ func TestFeed_HealthNamesAnUnsuitableStream(t *testing.T) {
 					t.Fatal(err)
 				}
 				for _, condition := range h.Conditions {
-					if condition.Name == muster.FeedUnreachable && strings.Contains(condition.Reason, want) {
+					if condition.Name == model.FeedUnreachable && strings.Contains(condition.Reason, want) {
 						return true
 					}
 				}

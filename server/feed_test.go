@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
 	"github.com/muster-cloud/muster/internal/textfile/texttest"
+	"github.com/muster-cloud/muster/model"
 	feedwire "github.com/muster-cloud/muster/registration"
 	"github.com/muster-cloud/muster/server"
 )
@@ -81,13 +81,13 @@ func TestFeed_PublishesOwnAndFollowsOthers(t *testing.T) {
 	stop := run(t, s)
 	c := connect(t, s)
 	port := 80
-	own := muster.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.1", Port: &port}
+	own := model.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.1", Port: &port}
 	if _, err := c.Register(t.Context(), own); err != nil {
 		t.Fatal(err)
 	}
 	long := own
 	long.Address, long.TTL = "192.0.2.9", new(25*time.Hour)
-	if _, err := c.Register(t.Context(), long); muster.CodeOf(err) != muster.Invalid || !strings.Contains(err.Error(), "longer than the feed keeps an entry") {
+	if _, err := c.Register(t.Context(), long); model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), "longer than the feed keeps an entry") {
 		t.Errorf("what the stream would cut short: %v", err)
 	}
 	feed := readFeed(t, url)
@@ -95,16 +95,16 @@ func TestFeed_PublishesOwnAndFollowsOthers(t *testing.T) {
 		held := feed.held()
 		return len(held) == 1 && held[0].Entry != nil && held[0].Entry.Service == "web" && held[0].Origin != ""
 	})
-	theirs := muster.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.2", Port: &port, Priority: 10}
+	theirs := model.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.2", Port: &port, Priority: 10}
 	other := feedwire.NewJetStream(feed.stream, "another-cluster")
 	if _, err := other.Publish(t.Context(), &theirs, 0); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "what others wrote is found", func() bool {
-		found, err := c.Registrations(t.Context(), muster.RegistrationFilter{Service: "web"}, false)
+		found, err := c.Registrations(t.Context(), model.RegistrationFilter{Service: "web"}, false)
 		return err == nil && len(found.Entries) == 2 && found.Complete && found.Entries[1].Origin == "another-cluster" && !found.Entries[1].Own
 	})
-	if _, err := c.Deregister(t.Context(), muster.DeregisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.1", Port: &port}); err != nil {
+	if _, err := c.Deregister(t.Context(), model.DeregisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.1", Port: &port}); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the entry is out of the stream", func() bool { return len(feed.held()) == 1 })
@@ -182,7 +182,7 @@ func damage(t *testing.T, feed *feedReader, url string, c *client.Client) {
 		t.Fatal(err)
 	}
 	port := 81
-	stray := muster.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.3", Port: &port, Priority: 10}
+	stray := model.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.3", Port: &port, Priority: 10}
 	if _, err := feedwire.NewJetStream(feed.stream, origin.ClusterUID).Publish(t.Context(), &stray, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -209,10 +209,10 @@ func TestFeed_GoesOnWithoutNATS(t *testing.T) {
 	defer run(t, s)()
 	c := connect(t, s)
 	port := 80
-	if _, err := c.Register(t.Context(), muster.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.1", Port: &port}); err != nil {
+	if _, err := c.Register(t.Context(), model.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: "192.0.2.1", Port: &port}); err != nil {
 		t.Fatal(err)
 	}
-	found, err := c.Registrations(t.Context(), muster.RegistrationFilter{}, false)
+	found, err := c.Registrations(t.Context(), model.RegistrationFilter{}, false)
 	if err != nil || len(found.Entries) != 1 {
 		t.Fatalf("found %+v, %v", found, err)
 	}
@@ -222,7 +222,7 @@ func TestFeed_GoesOnWithoutNATS(t *testing.T) {
 			return false
 		}
 		for _, condition := range h.Conditions {
-			if condition.Name == muster.FeedUnreachable {
+			if condition.Name == model.FeedUnreachable {
 				return true
 			}
 		}

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/quorum"
 	"github.com/muster-cloud/muster/internal/scrub"
 	"github.com/muster-cloud/muster/internal/upload"
 	"github.com/muster-cloud/muster/registry/images"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // newFolders returns the directories whose files are checked, and copied between servers.

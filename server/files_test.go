@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -28,7 +28,7 @@ func (c *several) storeFiles(rootFS []byte) map[string][]byte {
 	check(t, err)
 	upload, err := c.api.Upload(ctx, "run", strings.NewReader("#!/bin/sh\n"), -1)
 	check(t, err)
-	var in muster.DeployAppInput
+	var in model.DeployAppInput
 	check(t, json.Unmarshal([]byte(`{"name":"site","image":"tree","replicas":0,"deployUrl":"`+upload.URL+`"}`), &in))
 	_, err = c.api.DeployApp(ctx, in)
 	check(t, err)
@@ -64,7 +64,7 @@ func (c *several) awaitWhy(texts ...string) {
 	for _, text := range texts {
 		eventually(c.t, "why says "+text, func() bool {
 			why, err := c.api.Why(c.t.Context(), "", 1)
-			if muster.CodeOf(err) != muster.Unavailable {
+			if model.CodeOf(err) != model.Unavailable {
 				check(c.t, err)
 			}
 			all, _ := json.Marshal(why)

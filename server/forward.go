@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/quorum"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // callerHeader has the address of the caller of a forwarded request. Only members are believed.
@@ -81,7 +81,7 @@ func (s *Server) forward(contact context.Context, w http.ResponseWriter, r *http
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			maps.Copy(w.Header(), own)
 			if handled = connected.Load() && !errors.Is(err, errNotLeader); handled {
-				writeError(w, muster.Errorf(muster.Unavailable, "the leader %s was lost during the request; it may or "+
+				writeError(w, model.Errorf(model.Unavailable, "the leader %s was lost during the request; it may or "+
 					"may not have happened: try again, with the same requestId if it has one", leader.ID.Name()))
 			}
 		},

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/quorum"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // holdFactor is the number of election timeouts for which a request waits for a leader.
@@ -67,7 +67,7 @@ func (s *Server) serveClient(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-var errOnlyVotes = muster.Errorf(muster.Unavailable, "this server only votes: use another one")
+var errOnlyVotes = model.Errorf(model.Unavailable, "this server only votes: use another one")
 
 // leading returns the term if this server may answer, or nil.
 func (s *Server) leading() *term {
@@ -138,7 +138,7 @@ func (s *Server) serveMember(w http.ResponseWriter, r *http.Request, g *quorum.G
 	switch {
 	case t == nil:
 		w.Header().Set(notLeaderHeader, "true")
-		writeError(w, muster.Errorf(muster.Unavailable, "the servers are electing a leader: try again in a moment"))
+		writeError(w, model.Errorf(model.Unavailable, "the servers are electing a leader: try again in a moment"))
 	case caller == "":
 		t.serveAdminKey(w, r)
 	default:

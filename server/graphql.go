@@ -5,9 +5,9 @@ import (
 
 	"github.com/99designs/gqlgen/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 )
 
 // graphql creates the GraphQL handler. It also refuses requests from web pages of other origins.
@@ -32,7 +32,7 @@ func checkOrigins(origins []string) error {
 	protection := http.NewCrossOriginProtection()
 	for _, origin := range origins {
 		if err := protection.AddTrustedOrigin(origin); err != nil {
-			return muster.InvalidField("allowed-origins",
+			return model.InvalidField("allowed-origins",
 				"%q is not an origin; write scheme and host such as https://ops.example", printable(origin))
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // hosts is the set of accepted Host headers.
@@ -34,7 +34,7 @@ func (h hosts) restrictHosts(next http.Handler, ownAddress bool) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		writeErrorStatus(w, http.StatusMisdirectedRequest, muster.Errorf(muster.Forbidden,
+		writeErrorStatus(w, http.StatusMisdirectedRequest, model.Errorf(model.Forbidden,
 			"host %q is not served here; ask for one of %s, or start the server with --allowed-hosts",
 			printable(r.Host), h))
 	})

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/imageref"
 	"github.com/muster-cloud/muster/internal/oci"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/images"
 )
@@ -17,10 +17,10 @@ type imageSource struct {
 	t *term
 }
 
-func openRepository(ctx context.Context, reference string, login muster.RegistryLogin) (*oci.Repository, error) {
+func openRepository(ctx context.Context, reference string, login model.RegistryLogin) (*oci.Repository, error) {
 	ref, err := imageref.Parse(reference)
 	if err != nil {
-		return nil, muster.InvalidField("reference", "%v", err)
+		return nil, model.InvalidField("reference", "%v", err)
 	}
 	return oci.Open(ctx, ref, login)
 }
@@ -51,7 +51,7 @@ func (s imageSource) Pull(ctx context.Context, order registry.PullOrder) error {
 	return nil
 }
 
-func (imageSource) Digest(ctx context.Context, reference string, login muster.RegistryLogin) (string, error) {
+func (imageSource) Digest(ctx context.Context, reference string, login model.RegistryLogin) (string, error) {
 	repository, err := openRepository(ctx, reference, login)
 	if err != nil {
 		return "", err
@@ -63,7 +63,7 @@ func (imageSource) Digest(ctx context.Context, reference string, login muster.Re
 // verifyTime is shorter than the timeout of clients, so that they get the reason.
 const verifyTime = 8 * time.Second
 
-func (imageSource) Verify(ctx context.Context, login muster.RegistryLogin) error {
+func (imageSource) Verify(ctx context.Context, login model.RegistryLogin) error {
 	ctx, cancel := context.WithTimeout(ctx, verifyTime)
 	defer cancel()
 	return oci.Verify(ctx, login)

@@ -16,8 +16,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/imageref"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/images"
 )
 
@@ -38,7 +38,7 @@ func (s *Server) openImages() (err error) {
 	o := s.options
 	if registry := o.defaultRegistry(); registry != "" {
 		if ref, err := imageref.Parse(registry + "/a/b"); err != nil || ref.Registry == "" {
-			return muster.InvalidField("default-registry",
+			return model.InvalidField("default-registry",
 				"%.100q is not a registry; use a host such as docker.io or mirror.example/library, or none", registry)
 		}
 	}
@@ -58,7 +58,7 @@ func (t *term) putImage() http.Handler {
 		image, err := t.importImage(r.Context(), w, r)
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(imageStall))
 		if err != nil {
-			t.registry.AuditRefused(muster.PrincipalOf(r.Context()), err)
+			t.registry.AuditRefused(model.PrincipalOf(r.Context()), err)
 			t.refuseTransfer(w, err)
 			return
 		}
@@ -72,16 +72,16 @@ func (t *term) putImage() http.Handler {
 	})
 }
 
-func (t *term) importImage(ctx context.Context, w http.ResponseWriter, r *http.Request) (*muster.Image, error) {
+func (t *term) importImage(ctx context.Context, w http.ResponseWriter, r *http.Request) (*model.Image, error) {
 	name := r.PathValue("name")
-	if err := wholeCluster(muster.PrincipalOf(ctx)); err != nil { // before the body is read
+	if err := wholeCluster(model.PrincipalOf(ctx)); err != nil { // before the body is read
 		return nil, err
 	}
-	if err := muster.CheckName("name", name); err != nil {
+	if err := model.CheckName("name", name); err != nil {
 		return nil, err
 	}
 	began := time.Now()
-	body := &incoming{s: t, by: muster.PrincipalOf(ctx), from: r.Body, control: http.NewResponseController(w), sum: sha256.New()}
+	body := &incoming{s: t, by: model.PrincipalOf(ctx), from: r.Body, control: http.NewResponseController(w), sum: sha256.New()}
 	defer body.watch()()
 	kept, err := t.images.Import(ctx, body, func() error { return body.check(r) })
 	if err != nil {
@@ -104,7 +104,7 @@ func (t *term) importImage(ctx context.Context, w http.ResponseWriter, r *http.R
 // becomes invalid.
 type incoming struct {
 	s       *term
-	by      muster.Principal
+	by      model.Principal
 	from    io.Reader
 	control *http.ResponseController
 	sum     hash.Hash
@@ -122,7 +122,7 @@ func (u *incoming) Read(p []byte) (int, error) {
 	if timedOut := errors.Is(err, os.ErrDeadlineExceeded); timedOut && u.refused() != nil {
 		return n, u.refused()
 	} else if timedOut {
-		return n, muster.Errorf(muster.Invalid, "no data was received for %s: send the file again", uploadSilence)
+		return n, model.Errorf(model.Invalid, "no data was received for %s: send the file again", uploadSilence)
 	}
 	return n, err
 }
@@ -130,7 +130,7 @@ func (u *incoming) Read(p []byte) (int, error) {
 // refused returns the reason why the upload must end, or nil.
 func (u *incoming) refused() error {
 	if u.s.stopping.Load() {
-		return muster.Errorf(muster.Unavailable, "the server is stopping: retry in a moment")
+		return model.Errorf(model.Unavailable, "the server is stopping: retry in a moment")
 	}
 	if !u.s.registry.Admitted(u.by) {
 		return errCallerExpelled
@@ -171,7 +171,7 @@ func (u *incoming) check(r *http.Request) error {
 	}
 	want, err := base64.StdEncoding.DecodeString(strings.TrimSuffix(digest, ":"))
 	if err != nil || !bytes.Equal(want, u.sum.Sum(nil)) {
-		return muster.Errorf(muster.Invalid,
+		return model.Errorf(model.Invalid,
 			"the archive was damaged in transit: its checksum is %x; send it again", u.sum.Sum(nil))
 	}
 	return nil
@@ -179,13 +179,13 @@ func (u *incoming) check(r *http.Request) error {
 
 // refuseTransfer responds with an error. Internal errors are logged and replaced with a general message.
 func (t *term) refuseTransfer(w http.ResponseWriter, err error) {
-	known, ok := errors.AsType[*muster.Error](err)
+	known, ok := errors.AsType[*model.Error](err)
 	if !ok {
 		t.log.Error("the transfer of a file failed", "err", err)
-		known = muster.Errorf(muster.Internal, "internal error: see the server's log")
+		known = model.Errorf(model.Internal, "internal error: see the server's log")
 	}
 	w.Header().Set("Connection", "close") // do not read the rest of an upload
-	if known.Code == muster.Limit {
+	if known.Code == model.Limit {
 		writeErrorStatus(w, http.StatusRequestEntityTooLarge, known)
 		return
 	}
@@ -198,7 +198,7 @@ func (t *term) getImage() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		digest := r.PathValue("digest")
 		f, err := t.images.Open(digest)
-		if muster.CodeOf(err) == muster.NotFound {
+		if model.CodeOf(err) == model.NotFound {
 			t.fetchMissingFiles(r.Context())
 			f, err = t.images.Open(digest)
 		}
@@ -218,7 +218,7 @@ func (t *term) getImage() http.Handler {
 
 func (t *term) send(w http.ResponseWriter, r *http.Request, f *os.File, digest string) {
 	w.Header().Set("ETag", `"`+digest+`"`)
-	http.ServeContent(&download{ResponseWriter: w, s: t, by: muster.PrincipalOf(r.Context()), control: http.NewResponseController(w)}, r, "", time.Time{}, f)
+	http.ServeContent(&download{ResponseWriter: w, s: t, by: model.PrincipalOf(r.Context()), control: http.NewResponseController(w)}, r, "", time.Time{}, f)
 }
 
 // download writes an archive. It ends when the client accepts no data, its access key becomes invalid, or the server
@@ -226,7 +226,7 @@ func (t *term) send(w http.ResponseWriter, r *http.Request, f *os.File, digest s
 type download struct {
 	http.ResponseWriter
 	s       *term
-	by      muster.Principal
+	by      model.Principal
 	control *http.ResponseController
 }
 

@@ -15,8 +15,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/archive"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -87,7 +87,7 @@ func TestServer_ImportRefuses(t *testing.T) {
 	if left, err := os.ReadDir(filepath.Join(dir, "images")); err != nil || len(left) > 0 {
 		t.Errorf("they left %v, %v", left, err)
 	}
-	if images, err := connect(t, s).Images(t.Context(), muster.PageInput{}); err != nil || images.TotalCount != 0 {
+	if images, err := connect(t, s).Images(t.Context(), model.PageInput{}); err != nil || images.TotalCount != 0 {
 		t.Errorf("there is %+v, %v", images, err)
 	}
 }
@@ -158,7 +158,7 @@ func TestServer_SendsAnArchiveInParts(t *testing.T) {
 	if _, err := part(image.Size + 1); err == nil {
 		t.Error("what is beyond its end was sent")
 	}
-	if _, _, err := c.OpenImage(t.Context(), "sha256:"+strings.Repeat("0", 64), 0); muster.CodeOf(err) != muster.NotFound {
+	if _, _, err := c.OpenImage(t.Context(), "sha256:"+strings.Repeat("0", 64), 0); model.CodeOf(err) != model.NotFound {
 		t.Errorf("one that is not there: %v", err)
 	}
 }
@@ -173,7 +173,7 @@ func TestServer_AnUploadThatFailsAtItsSourceImportsNothing(t *testing.T) {
 	if !errors.Is(err, cut) {
 		t.Errorf("the caller learns %v", err)
 	}
-	if _, err := c.Image(t.Context(), "web"); muster.CodeOf(err) != muster.NotFound {
+	if _, err := c.Image(t.Context(), "web"); model.CodeOf(err) != model.NotFound {
 		t.Errorf("there is one: %v", err)
 	}
 }
@@ -268,7 +268,7 @@ func TestImages_TransfersEndWithTheirKey(t *testing.T) {
 			t.Fatal(err)
 		}
 		revoke(key)
-		if err := <-imported; muster.CodeOf(err) != muster.Forbidden {
+		if err := <-imported; model.CodeOf(err) != model.Forbidden {
 			t.Errorf("its sender got %v", err)
 		}
 	})
@@ -290,7 +290,7 @@ func TestImages_TransfersEndWithTheirKey(t *testing.T) {
 			t.Errorf("all of it was taken: %d bytes", n)
 		}
 		_ = sent.Close()
-		if err := <-imported; muster.CodeOf(err) != muster.Forbidden {
+		if err := <-imported; model.CodeOf(err) != model.Forbidden {
 			t.Errorf("its sender got %v", err)
 		}
 	})

@@ -16,11 +16,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/quorum"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/registry/store"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // joinTimeout limits the attempts to join a cluster that does not answer.
@@ -40,9 +40,9 @@ func (s *Server) membership(ctx context.Context) (*quorum.Member, *joinAnswer, e
 	case err != nil || m.Joined():
 		return m, nil, err
 	case o.Several.Join == "" && o.Several.VoteOnly:
-		return nil, nil, muster.InvalidField("vote-only", "it requires --join-server")
+		return nil, nil, model.InvalidField("vote-only", "it requires --join-server")
 	case o.Several.Join == "" && m != nil:
-		return nil, nil, muster.Errorf(muster.Conflict, "this server has begun to join a cluster: start it with "+
+		return nil, nil, model.Errorf(model.Conflict, "this server has begun to join a cluster: start it with "+
 			"--join-server again, or empty %s to start a new cluster", o.DataDir)
 	case o.Several.Join == "", hasData && m == nil && exists(o.DataDir, quorum.FormerDir):
 		return nil, nil, nil
@@ -52,7 +52,7 @@ func (s *Server) membership(ctx context.Context) (*quorum.Member, *joinAnswer, e
 		return nil, nil, err
 	}
 	if hasData && m == nil {
-		return nil, nil, muster.Errorf(muster.Conflict, "%s has the data of a single server, which joining would "+
+		return nil, nil, model.Errorf(model.Conflict, "%s has the data of a single server, which joining would "+
 			"replace: to keep it, start without --join-server; to join, move the directory away first", o.DataDir)
 	}
 	if err := s.feedHost.CheckPort(); err != nil {
@@ -68,18 +68,18 @@ func (s *Server) membership(ctx context.Context) (*quorum.Member, *joinAnswer, e
 // joinTarget parses and checks --join-server.
 func (s *Server) joinTarget() (auth.Join, error) {
 	to, err := auth.ParseJoin(s.options.Several.Join)
-	if known, ok := errors.AsType[*muster.Error](err); ok {
-		return to, muster.InvalidField("join-server", "%s", bytes.TrimPrefix([]byte(known.Message), []byte("join: ")))
+	if known, ok := errors.AsType[*model.Error](err); ok {
+		return to, model.InvalidField("join-server", "%s", bytes.TrimPrefix([]byte(known.Message), []byte("join: ")))
 	}
 	if s.listensAt(to) {
-		return to, muster.InvalidField("join-server", "%s is this server itself; start the first server without the "+
+		return to, model.InvalidField("join-server", "%s is this server itself; start the first server without the "+
 			"flag, and give the others its address", to.Address())
 	}
 	if err := s.options.checkSeveral("this server"); err != nil {
 		return to, err
 	}
 	if to.Token.Pin.IsZero() {
-		return to, muster.InvalidField("join-server", "the token is from a server without TLS; start that server with "+
+		return to, model.InvalidField("join-server", "the token is from a server without TLS; start that server with "+
 			"--listen 0.0.0.0:9000 and without --insecure, and create another token")
 	}
 	return to, nil
@@ -118,9 +118,9 @@ func (s *Server) join(ctx context.Context, to auth.Join, begun *quorum.Member) (
 		case err == nil:
 			s.log.Info("this server has joined", "name", m.ID.Name(), "address", answer.Member.Address)
 			return answer, nil
-		case muster.CodeOf(err) != muster.Unavailable && !exists(o.DataDir, store.FileName):
+		case model.CodeOf(err) != model.Unavailable && !exists(o.DataDir, store.FileName):
 			return nil, errors.Join(err, os.RemoveAll(filepath.Join(o.DataDir, quorum.Dir)))
-		case muster.CodeOf(err) != muster.Unavailable:
+		case model.CodeOf(err) != model.Unavailable:
 			return nil, err
 		case first:
 			s.log.Warn("this server has not joined yet; retrying", "err", err)
@@ -149,10 +149,10 @@ func (s *Server) ownAddress(ctx context.Context, from string) (string, error) {
 
 func (s *Server) askToJoin(ctx context.Context, to auth.Join, id quorum.ID) (*joinAnswer, error) {
 	unreachable := func(err error) error {
-		if known, ok := errors.AsType[*muster.Error](err); ok {
-			return muster.Errorf(known.Code, "cannot trust the server at %s: %s", to.Address(), known.Message)
+		if known, ok := errors.AsType[*model.Error](err); ok {
+			return model.Errorf(known.Code, "cannot trust the server at %s: %s", to.Address(), known.Message)
 		}
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"cannot reach the server at %s: %w; check the address, and that no firewall blocks its port",
 			to.Address(), err)
 	}
@@ -183,17 +183,17 @@ func readJoinAnswer(response *http.Response, to auth.Join) (*joinAnswer, error) 
 		joinAnswer
 		Errors []struct {
 			Message    string
-			Extensions struct{ Code muster.Code }
+			Extensions struct{ Code model.Code }
 		}
 	}
 	err := json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&answer)
 	switch {
 	case response.StatusCode == http.StatusNotFound:
-		return nil, muster.Errorf(muster.Conflict, "the server at %s is too old to be joined: upgrade it", to.Address())
+		return nil, model.Errorf(model.Conflict, "the server at %s is too old to be joined: upgrade it", to.Address())
 	case len(answer.Errors) > 0:
-		return nil, muster.Errorf(answer.Errors[0].Extensions.Code, "cannot join: %s", answer.Errors[0].Message)
+		return nil, model.Errorf(answer.Errors[0].Extensions.Code, "cannot join: %s", answer.Errors[0].Message)
 	case err != nil || !answer.Member.Joined():
-		return nil, muster.Errorf(muster.Unavailable, "the server at %s answers %s", to.Address(), response.Status)
+		return nil, model.Errorf(model.Unavailable, "the server at %s answers %s", to.Address(), response.Status)
 	}
 	return &answer.joinAnswer, nil
 }

@@ -9,25 +9,25 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // listen opens the listening socket.
 func listen(address string) (*net.TCPListener, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
-		return nil, muster.InvalidField("listen",
+		return nil, model.InvalidField("listen",
 			"%q is not an address; write host:port such as %s", address, DefaultListen)
 	}
 	l, err := net.Listen("tcp", address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, muster.Errorf(muster.Conflict,
+		return nil, model.Errorf(model.Conflict,
 			"cannot listen on %s: the port is in use; stop what uses it, or choose another with --listen", address)
 	case errors.Is(err, syscall.EACCES):
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"cannot listen on %s: not permitted; choose a port above 1023 with --listen", address)
 	case err != nil:
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"cannot listen on %s: %w; choose another address with --listen", address, err)
 	}
 	return l.(*net.TCPListener), nil
@@ -37,7 +37,7 @@ func listen(address string) (*net.TCPListener, error) {
 func checkKeyless(o Options) error {
 	host, _, err := net.SplitHostPort(o.Listen) // listen reports invalid addresses
 	if err == nil && o.Keyless && !loopback(host) {
-		return muster.InvalidField("keyless", "%s is not a loopback address, and without access keys everyone who can connect has full control: remove --keyless, or listen on %s", o.Listen, DefaultListen)
+		return model.InvalidField("keyless", "%s is not a loopback address, and without access keys everyone who can connect has full control: remove --keyless, or listen on %s", o.Listen, DefaultListen)
 	}
 	return nil
 }

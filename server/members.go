@@ -14,9 +14,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/feedcluster"
-	"github.com/muster-cloud/muster/internal/quorum"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/internal/feedcluster"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // membersEvery is the interval at which a term looks at the other servers.
@@ -36,19 +36,19 @@ type members struct {
 // membersSeen is the last look at the servers.
 type membersSeen struct {
 	addresses []string // of the servers that answer clients
-	header    string   // the same, for muster.ServersHeader
+	header    string   // the same, for model.ServersHeader
 	hosts     hosts    // of all servers, without loopback
 	risks     string
 	since     time.Time
 }
 
-func (m *members) List() []*muster.Server {
+func (m *members) List() []*model.Server {
 	if r := m.leadership.Load(); r != nil {
 		return r.Servers()
 	}
 	o := m.t.options
-	return []*muster.Server{{
-		Name: o.Several.Name, Address: m.t.Addr().String(), Role: muster.ServerLeader, Status: muster.ServerCurrent,
+	return []*model.Server{{
+		Name: o.Several.Name, Address: m.t.Addr().String(), Role: model.ServerLeader, Status: model.ServerCurrent,
 		Votes: true, Version: o.Version, LastContact: new(time.Now().UTC().Truncate(time.Second)), Problems: []string{},
 	}}
 }
@@ -89,7 +89,7 @@ func (m *members) Remove(name string, before func() error) error {
 			if mover := m.mover.Load(); mover != nil {
 				done, err = mover.Vacate(name)
 			} else if m.t.feedHost.Listens() {
-				err = muster.Errorf(muster.Unavailable, "this server has only just taken over: try again")
+				err = model.Errorf(model.Unavailable, "this server has only just taken over: try again")
 			}
 			if err != nil {
 				return err
@@ -97,9 +97,9 @@ func (m *members) Remove(name string, before func() error) error {
 			return before()
 		})
 	case name == m.t.options.Several.Name:
-		return muster.Errorf(muster.Conflict, "%s is the only server: let another join first", name)
+		return model.Errorf(model.Conflict, "%s is the only server: let another join first", name)
 	}
-	return muster.Errorf(muster.NotFound, "there is no server %.80q: see muster server list", name)
+	return model.Errorf(model.NotFound, "there is no server %.80q: see muster server list", name)
 }
 
 // yield hands the leadership over, so that the others need not wait for their timeout.
@@ -187,7 +187,7 @@ func (m *members) decorate(w http.ResponseWriter, r *http.Request) bool {
 	if seen == nil {
 		return true
 	}
-	header.Set(muster.ServersHeader, seen.header)
+	header.Set(model.ServersHeader, seen.header)
 	origin := r.Header.Get("Origin")
 	if host, secure := strings.CutPrefix(origin, "https://"); !secure || !seen.hosts[host] && !seen.hosts[host+":443"] {
 		return true
@@ -207,7 +207,7 @@ func (m *members) decorate(w http.ResponseWriter, r *http.Request) bool {
 }
 
 func (m *members) metrics() []metric {
-	each := func(name, help string, holds func(*muster.Server) bool) metric {
+	each := func(name, help string, holds func(*model.Server) bool) metric {
 		return metric{name: name, help: help, kind: prometheus.GaugeValue, label: "server", read: func(e emit) {
 			for _, s := range m.List() {
 				e(map[bool]float64{true: 1}[holds(s)], s.Name)
@@ -216,10 +216,10 @@ func (m *members) metrics() []metric {
 	}
 	return []metric{
 		each("muster_servers_current", "1 for each server that answers and has all changes, otherwise 0.",
-			func(s *muster.Server) bool { return s.Status == muster.ServerCurrent }),
+			func(s *model.Server) bool { return s.Status == model.ServerCurrent }),
 		each("muster_servers_leader", "1 for the leader, 0 for the other servers.",
-			func(s *muster.Server) bool { return s.Role == muster.ServerLeader }),
+			func(s *model.Server) bool { return s.Role == model.ServerLeader }),
 		each("muster_servers_voting", "1 for each server that votes, otherwise 0.",
-			func(s *muster.Server) bool { return s.Votes }),
+			func(s *model.Server) bool { return s.Votes }),
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 )
 
 // emit receives a value of a metric, and the value of its label if it has one.
@@ -33,7 +33,7 @@ func (t *term) metrics() http.Handler {
 	)
 	all := promhttp.HandlerFor(own, promhttp.HandlerOpts{Registry: own})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := wholeCluster(muster.PrincipalOf(r.Context())); err != nil {
+		if err := wholeCluster(model.PrincipalOf(r.Context())); err != nil {
 			refuseCaller(w, err)
 			return
 		}
@@ -57,8 +57,8 @@ func (t *term) ownMetrics() []metric {
 		counter("muster_registry_reports_ignored_total", "Invalid parts of agents' reports that were ignored.", func() int64 { return stats().Ignored }),
 		gauge("muster_registry_mutations_waiting", "Mutations waiting for their commit.", func() int64 { return int64(stats().Queued) }),
 		gauge("muster_registry_revision", "Latest revision.", func() int64 { return t.registry.ServerInfo().Revision }),
-		byStatus("muster_registry_nodes", "Nodes.", func() []*muster.StatusCount { return t.registry.ClusterHealth().Nodes }),
-		byStatus("muster_registry_instances", "Instances.", func() []*muster.StatusCount { return t.registry.ClusterHealth().Instances }),
+		byStatus("muster_registry_nodes", "Nodes.", func() []*model.StatusCount { return t.registry.ClusterHealth().Nodes }),
+		byStatus("muster_registry_instances", "Instances.", func() []*model.StatusCount { return t.registry.ClusterHealth().Instances }),
 		{
 			name: "muster_registry_node_conditions", help: "Active conditions of nodes, by code.", kind: prometheus.GaugeValue, label: "code",
 			read: t.nodeConditions,
@@ -114,7 +114,7 @@ func gauge(name, help string, read func() int64) metric {
 	return metric{name: name, help: help, kind: prometheus.GaugeValue, read: func(e emit) { e(float64(read())) }}
 }
 
-func byStatus(name, help string, read func() []*muster.StatusCount) metric {
+func byStatus(name, help string, read func() []*model.StatusCount) metric {
 	return metric{name: name, help: help, kind: prometheus.GaugeValue, label: "status", read: func(e emit) {
 		for _, c := range read() {
 			e(float64(c.Count), c.Status)

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/server"
 )
@@ -49,7 +49,7 @@ func (m *moving) join(s *server.Server) {
 		m.t.Fatal(err)
 	}
 	defer func() { _ = admin.Close() }()
-	made, err := admin.CreateJoinToken(m.t.Context(), muster.CreateJoinTokenInput{})
+	made, err := admin.CreateJoinToken(m.t.Context(), model.CreateJoinTokenInput{})
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -92,8 +92,8 @@ func (m *moving) follow(s *server.Server, secure bool) {
 	}
 	defer func() { _ = api.Close() }()
 	uid := again.UID()
-	_, err = api.Heartbeat(m.t.Context(), muster.HeartbeatInput{UID: uid, Incarnation: 1})
-	if muster.CodeOf(err) != muster.UnknownNode { // its key is good, and it has not registered
+	_, err = api.Heartbeat(m.t.Context(), model.HeartbeatInput{UID: uid, Incarnation: 1})
+	if model.CodeOf(err) != model.UnknownNode { // its key is good, and it has not registered
 		m.t.Errorf("the server answers the node: %v", err)
 	}
 }
@@ -105,7 +105,7 @@ func TestMove_ToTLSAndBack(t *testing.T) {
 	m.listen(false, m.join)
 	m.listen(true, func(s *server.Server) { m.follow(s, true) })
 	m.listen(false, func(s *server.Server) { m.follow(s, false) })
-	if err := m.node.MoveTo(t.Context(), "http://127.0.0.1:1", auth.Trust{}); muster.CodeOf(err) != muster.Unavailable || m.node.Server() == "http://127.0.0.1:1" {
+	if err := m.node.MoveTo(t.Context(), "http://127.0.0.1:1", auth.Trust{}); model.CodeOf(err) != model.Unavailable || m.node.Server() == "http://127.0.0.1:1" {
 		t.Errorf("it went where nobody answers: %v", err)
 	}
 }

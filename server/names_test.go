@@ -11,8 +11,8 @@ import (
 	"github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func parsedSchema(t *testing.T) *ast.Schema {
@@ -175,7 +175,7 @@ func TestNames_ExecAndRegistrarsStayInTheirScope(t *testing.T) {
 	w := newTown(t)
 	own, foreign := w.create("instance", "web", "a1"), w.create("instance", "web", "b1")
 	for caller, both := range map[string]bool{admin: true, scopedOperator: false} {
-		request := muster.ExecRequest{Command: []string{"true"}}
+		request := model.ExecRequest{Command: []string{"true"}}
 		_, err := w.client(w.keys[caller]).Exec(t.Context(), "web", request, client.ExecStreams{})
 		if got := fmt.Sprint(err); !mentions(got, own) || mentions(got, foreign) != both {
 			t.Errorf("%s got %s", caller, got)

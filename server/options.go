@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/graph/transport"
 	"github.com/muster-cloud/muster/internal/upload"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/images"
 	"github.com/muster-cloud/muster/registry/liveness"
@@ -201,11 +201,11 @@ func orNumber[N int | int64 | float64 | time.Duration](field *N, value N) {
 func (o Options) Validate() error {
 	for _, n := range o.numbers() {
 		if n.value <= 0 {
-			return muster.InvalidField(n.flag, "it must be positive; omit it for the default")
+			return model.InvalidField(n.flag, "it must be positive; omit it for the default")
 		}
 	}
 	if o.CPUOvercommit < 1 {
-		return muster.InvalidField("cpu-overcommit",
+		return model.InvalidField("cpu-overcommit",
 			"%g is less than 1; 1 promises exactly the CPUs that there are", o.CPUOvercommit)
 	}
 	if err := checkOrigins(o.AllowedOrigins); err != nil {

@@ -3,7 +3,7 @@ package server
 import (
 	"net/http"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // ownPages responds with 403 to changes that web pages of other origins request, because browsers send these without
@@ -16,7 +16,7 @@ func ownPages(origins []string, next http.Handler) http.Handler {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := crossSite.Check(r); err != nil {
-			writeError(w, muster.Errorf(muster.Forbidden,
+			writeError(w, model.Errorf(model.Forbidden,
 				"this page's origin may not call the server; allow it with --allowed-origins, or configure a proxy to "+
 					"forward the header Host with its port: %w", err))
 			return

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -45,7 +45,7 @@ func TestServer_AsksItsOwnPort(t *testing.T) {
 			// Silence is believed only where the port answers.
 			eventually(t, "the silent node is UNHEALTHY", func() bool {
 				n, err := c.Node(t.Context(), "n1")
-				return err == nil && n.Status == muster.Unhealthy
+				return err == nil && n.Status == model.Unhealthy
 			})
 		})
 	}
@@ -84,7 +84,7 @@ func TestServer_PostponesExpiryWhileItsPortDoesNotAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer asking.Close()
-	held := func(name muster.ConditionName) bool {
+	held := func(name model.ConditionName) bool {
 		h, err := asking.ClusterHealth(t.Context())
 		return err == nil && slices.ContainsFunc(h.Conditions, func(c client.Condition) bool { return c.Name == name })
 	}
@@ -92,12 +92,12 @@ func TestServer_PostponesExpiryWhileItsPortDoesNotAnswer(t *testing.T) {
 	var taken []net.Conn
 	eventually(t, "expiry is postponed", func() bool {
 		taken = append(taken, dial(t, s)) // one may have come while the server asked itself
-		return held(muster.ExpiryPostponed)
+		return held(model.ExpiryPostponed)
 	})
 	for _, conn := range taken {
 		conn.Close()
 	}
-	eventually(t, "expiry goes on", func() bool { return !held(muster.ExpiryPostponed) })
+	eventually(t, "expiry goes on", func() bool { return !held(model.ExpiryPostponed) })
 }
 
 // A server that stops has closed its port itself.

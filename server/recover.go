@@ -5,9 +5,9 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/quorum"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // Recovery describes the data of a stopped server.
@@ -29,7 +29,7 @@ func Recover(ctx context.Context, dir string, plan bool) (r Recovery, err error)
 	case !m.Joined() && !exists(dir, store.FileName):
 		return r, nothingToRecover(dir)
 	case m.Joined() && m.ID.VoteOnly():
-		return r, muster.Errorf(muster.Conflict,
+		return r, model.Errorf(model.Conflict,
 			"%s only votes and has no data: recover another server, or restore a backup", m.ID.Name())
 	}
 	const reason = "a server was recovered after the loss of the majority"
@@ -54,7 +54,7 @@ func Recover(ctx context.Context, dir string, plan bool) (r Recovery, err error)
 }
 
 func nothingToRecover(dir string) error {
-	return muster.Errorf(muster.Conflict,
+	return model.Errorf(model.Conflict,
 		"%s is not the data directory of one of several servers: there is nothing to recover; see --data-dir", dir)
 }
 
@@ -64,7 +64,7 @@ func recoverAlone(ctx context.Context, m *quorum.Member, dir string, db *store.S
 		return err
 	}
 	if len(running) > 0 {
-		return muster.Errorf(muster.Conflict, "other servers still run: %s. If they are a majority with this one, "+
+		return model.Errorf(model.Conflict, "other servers still run: %s. If they are a majority with this one, "+
 			"just start this one. Otherwise stop them first, or there would be two clusters",
 			strings.Join(running, ", "))
 	}

@@ -12,11 +12,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/backup"
-	"github.com/muster-cloud/muster/internal/quorum"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // restoreDir is the directory for the files of a backup until all of them are verified, in the data directory.
@@ -46,7 +46,7 @@ func RestoreBackup(ctx context.Context, from io.Reader, dir string) (*backup.Man
 		err = os.Mkdir(filepath.Join(staged, uploadsDir), 0o700)
 	}
 	if err != nil {
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"the data directory cannot be written: %w; let this user write to it, or give another --data-dir", err)
 	}
 	manifest, err := backup.Read(from, func(_ *backup.Manifest, f backup.File) error { return extract(ctx, staged, f) })
@@ -66,7 +66,7 @@ func RestoreBackup(ctx context.Context, from io.Reader, dir string) (*backup.Man
 func clearRestore(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return muster.Errorf(muster.Invalid, "the data directory %s cannot be read: %w", dir, err)
+		return model.Errorf(model.Invalid, "the data directory %s cannot be read: %w", dir, err)
 	}
 	names := make([]string, 0, len(entries))
 	for _, e := range entries {
@@ -78,7 +78,7 @@ func clearRestore(dir string) error {
 	if slices.Contains(names, restoreDir) && !slices.Contains(names, store.FileName) {
 		for _, name := range []string{adminKeyFile, imagesDir, uploadsDir, restoreDir} {
 			if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
-				return muster.Errorf(muster.Invalid, "the files of an interrupted restore cannot be deleted: %w", err)
+				return model.Errorf(model.Invalid, "the files of an interrupted restore cannot be deleted: %w", err)
 			}
 			names = slices.DeleteFunc(names, func(n string) bool { return n == name })
 		}
@@ -87,12 +87,12 @@ func clearRestore(dir string) error {
 		return nil
 	}
 	if slices.Contains(names, quorum.Dir) {
-		return muster.Errorf(muster.Conflict, "the data directory %s is not empty: it belongs to one of several "+
+		return model.Errorf(model.Conflict, "the data directory %s is not empty: it belongs to one of several "+
 			"servers, and a restore beside the others would be a second cluster. To repair this server, remove it "+
 			"with muster server remove, empty the directory, and join again. To go back to the backup, stop all "+
 			"servers and move all their data directories away first", dir)
 	}
-	return muster.Errorf(muster.Conflict,
+	return model.Errorf(model.Conflict,
 		"the data directory %s is not empty: it has %s; move its content away first, and keep it until the restored server runs: mkdir %s.old && mv %s/* %s.old/",
 		dir, strings.Join(names[:min(3, len(names))], ", "), dir, dir, dir)
 }
@@ -121,7 +121,7 @@ func openRestored(ctx context.Context, dir string, m *backup.Manifest) error {
 func examineRestored(ctx context.Context, dir string) error {
 	path := filepath.Join(dir, store.FileName)
 	if _, err := os.Stat(path); err != nil {
-		return muster.Errorf(muster.Invalid, "the backup has no database: use another one")
+		return model.Errorf(model.Invalid, "the backup has no database: use another one")
 	}
 	_, err := store.Examine(ctx, path)
 	return err
@@ -171,7 +171,7 @@ func sameOwner(staged, dir string) error {
 func VerifyBackup(ctx context.Context, from io.Reader) (m *backup.Manifest, err error) {
 	dir, err := os.MkdirTemp("", "muster-backup-")
 	if err != nil {
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"the database cannot be unpacked: %w; set TMPDIR to another directory", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()

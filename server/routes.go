@@ -4,14 +4,14 @@ import (
 	"net/http"
 	"net/http/pprof"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/console"
 )
 
 // route is an HTTP route with its access level.
 type route struct {
 	pattern string
-	access  muster.Access
+	access  model.Access
 	handler http.Handler
 }
 
@@ -23,23 +23,23 @@ func (t *term) routes() []route {
 		{"/playground/", public, playground()},
 		{"GET /console/{file}", public, http.StripPrefix("/console", console.Handler())},
 		{"POST /sign-in", public, t.signIn()}, // takes a one-time code instead of a key
-		{"POST /sign-out", muster.ForAnyKey, t.signOut()},
-		{"PUT /images/{name}", muster.ForOperator, t.putImage()},
-		{"GET /images/blobs/{digest}", muster.ForNode, t.getImage()},
-		{"PUT /uploads/{name}", muster.ForOperator, t.putUpload()},
-		{"GET /uploads/{sha256}", muster.ForNode, t.getUpload()},
-		{"/volume-backups/{job}/{name}/{path...}", muster.ForNode, t.volumeBackups()},
-		{"GET /backup", muster.ForAdmin, t.getBackup()},
-		{"GET /exec/{instance}", muster.ForOperator, t.exec()},
-		{"GET /exec/sessions/{session}", muster.ForNode, t.execAgent()},
-		{"POST " + joinPath, muster.ForJoining, t.admitServer()},
+		{"POST /sign-out", model.ForAnyKey, t.signOut()},
+		{"PUT /images/{name}", model.ForOperator, t.putImage()},
+		{"GET /images/blobs/{digest}", model.ForNode, t.getImage()},
+		{"PUT /uploads/{name}", model.ForOperator, t.putUpload()},
+		{"GET /uploads/{sha256}", model.ForNode, t.getUpload()},
+		{"/volume-backups/{job}/{name}/{path...}", model.ForNode, t.volumeBackups()},
+		{"GET /backup", model.ForAdmin, t.getBackup()},
+		{"GET /exec/{instance}", model.ForOperator, t.exec()},
+		{"GET /exec/sessions/{session}", model.ForNode, t.execAgent()},
+		{"POST " + joinPath, model.ForJoining, t.admitServer()},
 		{"GET /healthz", public, healthz()},
 		{"GET /readyz", public, readyz(t.ready)},
-		{"GET /discovery/prometheus", muster.ForLookup, t.prometheus()},
-		{"GET /metrics", muster.ForViewer, t.metrics()},
-		{"GET /debug/pprof/", muster.ForAdmin, http.HandlerFunc(pprof.Index)},
-		{"GET /debug/pprof/profile", muster.ForAdmin, http.HandlerFunc(pprof.Profile)},
-		{"GET /debug/pprof/trace", muster.ForAdmin, http.HandlerFunc(pprof.Trace)},
+		{"GET /discovery/prometheus", model.ForLookup, t.prometheus()},
+		{"GET /metrics", model.ForViewer, t.metrics()},
+		{"GET /debug/pprof/", model.ForAdmin, http.HandlerFunc(pprof.Index)},
+		{"GET /debug/pprof/profile", model.ForAdmin, http.HandlerFunc(pprof.Profile)},
+		{"GET /debug/pprof/trace", model.ForAdmin, http.HandlerFunc(pprof.Trace)},
 		{"GET /{$}", public, console.Page(landing())},
 	}
 }

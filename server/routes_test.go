@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // way is what was decided about a route: written by hand, as the rules of the fields.
@@ -102,13 +102,13 @@ func (w *town) checkRoute(t *testing.T, rule way, name string) {
 func TestMatrix_CommandsInInstancesOutsideOfAScope(t *testing.T) {
 	t.Parallel()
 	w := newTown(t)
-	for object, want := range map[string]muster.Code{"own instance": muster.Conflict, "foreign instance": muster.NotFound} {
+	for object, want := range map[string]model.Code{"own instance": model.Conflict, "foreign instance": model.NotFound} {
 		c, err := client.New(client.Options{URL: w.URL(), Key: w.keys[scopedOperator]})
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = c.Exec(t.Context(), muster.InstanceID(w.ids[object]), muster.ExecRequest{Command: []string{"true"}}, client.ExecStreams{})
-		if muster.CodeOf(err) != want {
+		_, err = c.Exec(t.Context(), model.InstanceID(w.ids[object]), model.ExecRequest{Command: []string{"true"}}, client.ExecStreams{})
+		if model.CodeOf(err) != want {
 			t.Errorf("%s: %v", object, err)
 		}
 		_ = c.Close()

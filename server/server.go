@@ -16,12 +16,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/internal/backup"
-	"github.com/muster-cloud/muster/internal/feedcluster"
-	"github.com/muster-cloud/muster/internal/quorum"
 	"github.com/muster-cloud/muster/internal/scrub"
 	"github.com/muster-cloud/muster/internal/upload"
 	"github.com/muster-cloud/muster/registry/images"
 	"github.com/muster-cloud/muster/registry/store"
+	"github.com/muster-cloud/muster/server/internal/feedcluster"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // The limits of HTTP. The transport sets those of WebSockets.
@@ -77,7 +77,7 @@ type Server struct {
 
 // Open binds the listening address, locks the data directory and loads the state. If the server is to join others, it
 // does so first. The server accepts requests only in Run. On failure Open releases everything. Errors that an operator
-// can fix are *muster.Error.
+// can fix are *model.Error.
 func Open(ctx context.Context, o Options) (*Server, error) {
 	o = o.withDefaults()
 	if err := o.Validate(); err != nil {

@@ -18,9 +18,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -74,8 +74,8 @@ func connect(t *testing.T, s *server.Server) *client.Client {
 
 func register(t *testing.T, c *client.Client, addr string, port int) {
 	t.Helper()
-	_, err := c.RegisterNode(t.Context(), muster.RegisterNodeInput{
-		ID: "n1", Hostname: "n1", Addr: addr, Port: port, Role: muster.Compute, CPUCount: 4, MemoryMB: 4096,
+	_, err := c.RegisterNode(t.Context(), model.RegisterNodeInput{
+		ID: "n1", Hostname: "n1", Addr: addr, Port: port, Role: model.Compute, CPUCount: 4, MemoryMB: 4096,
 		Incarnation: 7, Images: []string{"minimal"},
 	})
 	if err != nil {
@@ -196,7 +196,7 @@ func TestOpen_TakesTheAddressBeforeTheData(t *testing.T) {
 	first := open(t, server.Options{})
 	dir := filepath.Join(t.TempDir(), "data")
 	_, err := server.Open(t.Context(), server.Options{Keyless: true, DataDir: dir, Listen: first.Addr().String(), Logger: slog.New(slog.DiscardHandler)})
-	if muster.CodeOf(err) != muster.Conflict || !strings.Contains(err.Error(), "the port is in use") {
+	if model.CodeOf(err) != model.Conflict || !strings.Contains(err.Error(), "the port is in use") {
 		t.Fatalf("a second server on the port got %v", err)
 	}
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
@@ -210,7 +210,7 @@ func TestOpen_GivesTheAddressBackWhenTheDataIsRefused(t *testing.T) {
 	open(t, server.Options{DataDir: dir})
 	address := testport.Address(t)
 	_, err := server.Open(t.Context(), server.Options{Keyless: true, DataDir: dir, Listen: address, Logger: slog.New(slog.DiscardHandler)})
-	if muster.CodeOf(err) != muster.Conflict {
+	if model.CodeOf(err) != model.Conflict {
 		t.Fatalf("a second server on the data directory got %v", err)
 	}
 	again, err := net.Listen("tcp", address)
@@ -258,7 +258,7 @@ func TestServer_StopEndsSubscriptionsFirst(t *testing.T) {
 		watched <- c.WatchHealth(ctx, nil, client.WatchOptions{
 			OnDisconnect: func(err error, _ time.Duration) { lost <- err; cancel() },
 		}, func(e client.Event) error {
-			if e.Type == muster.EventSynced {
+			if e.Type == model.EventSynced {
 				close(synced)
 			}
 			return nil
@@ -316,7 +316,7 @@ func TestServer_NudgesTheAgent(t *testing.T) {
 	c := connect(t, s)
 	at := agent.Listener.Addr().(*net.TCPAddr)
 	register(t, c, at.IP.String(), at.Port)
-	i, err := c.LaunchInstance(t.Context(), muster.LaunchInstanceInput{Type: muster.Nano})
+	i, err := c.LaunchInstance(t.Context(), model.LaunchInstanceInput{Type: model.Nano})
 	if err != nil {
 		t.Fatal(err)
 	}

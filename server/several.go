@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/feedcluster"
-	"github.com/muster-cloud/muster/internal/quorum"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
+	"github.com/muster-cloud/muster/server/internal/feedcluster"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // authorityEvery is the interval at which a follower looks for a new certificate authority in its database.
@@ -56,7 +56,7 @@ func (s *Server) openMember(ctx context.Context, m *quorum.Member, joined *joinA
 		return err
 	}
 	if at := o.Several.advertised(s.port()); at != "" && at != m.Address {
-		return muster.InvalidField("advertise", "the other servers know this one as %s; to change that, remove it "+
+		return model.InvalidField("advertise", "the other servers know this one as %s; to change that, remove it "+
 			"with muster server remove, empty its data directory, and join again", m.Address)
 	}
 	s.cluster = m.Cluster

@@ -15,8 +15,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/model"
 	feedwire "github.com/muster-cloud/muster/registration"
 	"github.com/muster-cloud/muster/server"
 )
@@ -78,7 +78,7 @@ var lastPort atomic.Int64
 
 // publish tries to publish a new entry, and reports whether it was acknowledged.
 func (s *stranger) publish() bool {
-	r := &muster.Registration{Cluster: "other", Protocol: "tcp", Service: "db", Address: "192.0.2.9", Port: new(int(lastPort.Add(1))), Priority: 7}
+	r := &model.Registration{Cluster: "other", Protocol: "tcp", Service: "db", Address: "192.0.2.9", Port: new(int(lastPort.Add(1))), Priority: 7}
 	data, _ := feedwire.Encode(r)
 	ack, err := s.js.Publish(context.Background(), feedwire.Subject(r), data)
 	if err == nil {
@@ -110,13 +110,13 @@ func (s *stranger) keepPublishing() (stop func()) {
 func (s *stranger) isListed() {
 	s.c.t.Helper()
 	eventually(s.c.t, "the API has the entries of the other publisher", func() bool {
-		found, err := s.c.api.Registrations(context.Background(), muster.RegistrationFilter{Cluster: "other"}, false)
+		found, err := s.c.api.Registrations(context.Background(), model.RegistrationFilter{Cluster: "other"}, false)
 		if err != nil || !found.Complete {
 			return false
 		}
 		listed := 0
 		for _, e := range found.Entries {
-			r := &muster.Registration{Cluster: e.Cluster, Protocol: e.Protocol, Service: e.Service, Address: e.Address, Port: e.Port}
+			r := &model.Registration{Cluster: e.Cluster, Protocol: e.Protocol, Service: e.Service, Address: e.Address, Port: e.Port}
 			if s.acked[feedwire.Subject(r)] > 0 && e.Priority == 7 {
 				listed++
 			}

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/quorum"
-	"github.com/muster-cloud/muster/internal/rowtest"
+	"github.com/muster-cloud/muster/internal/test/rowtest"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/server"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // A follower forwards the address of its caller. Clients can neither forge it nor use the routes between servers.
@@ -38,7 +38,7 @@ func TestSeveral_OnlyMembersAreBelieved(t *testing.T) {
 	for _, name := range []string{"s1", "s2"} {
 		_, err := send(name, asClient, "/graphql", `{"query":"mutation { createJoinToken(input: {}) { revision } }"}`)
 		check(t, err)
-		audit, err := c.api.AuditLog(t.Context(), nil, muster.PageInput{})
+		audit, err := c.api.AuditLog(t.Context(), nil, model.PageInput{})
 		if check(t, err); audit.Edges[0].Node.Addr != "127.0.0.7" {
 			t.Errorf("through %s, the audit has %+v", name, audit.Edges[0].Node)
 		}
@@ -107,7 +107,7 @@ func TestSeveral_UpgradeTheLeaderLast(t *testing.T) {
 		c.restart(next)
 		eventually(t, "the next is "+want, func() bool {
 			all := c.list()
-			k := slices.IndexFunc(all, func(s *muster.Server) bool { return s.UpgradeNext })
+			k := slices.IndexFunc(all, func(s *model.Server) bool { return s.UpgradeNext })
 			return len(all) == 3 && (k < 0 && want == "" || k >= 0 && all[k].Name == want)
 		})
 		next = want
@@ -172,7 +172,7 @@ func TestSeveral_Refusals(t *testing.T) {
 	token, _, _ := strings.Cut(c.invitation(true), "@")
 	key, _ := auth.NewKey()
 	csr, _ := auth.NewRequest(key)
-	_, err := c.client("s1", token).JoinNode(t.Context(), muster.JoinNodeInput{NodeID: "n", CSR: csr})
+	_, err := c.client("s1", token).JoinNode(t.Context(), model.JoinNodeInput{NodeID: "n", CSR: csr})
 	says(t, err, "is for a server")
 
 	var skew atomic.Int64

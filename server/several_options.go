@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/quorum"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // SeveralOptions are the settings for a cluster with several servers. A single server needs none of them.
@@ -33,7 +33,7 @@ type SeveralOptions struct {
 func (o SeveralOptions) withDefaults() SeveralOptions {
 	if o.Name == "" {
 		host, _ := os.Hostname()
-		if o.Name, _, _ = strings.Cut(host, "."); muster.CheckName("", o.Name) != nil {
+		if o.Name, _, _ = strings.Cut(host, "."); model.CheckName("", o.Name) != nil {
 			o.Name = "server"
 		}
 	}
@@ -43,11 +43,11 @@ func (o SeveralOptions) withDefaults() SeveralOptions {
 
 func (o SeveralOptions) validate() error {
 	o = o.withDefaults()
-	if err := muster.CheckName("server-name", o.Name); err != nil {
+	if err := model.CheckName("server-name", o.Name); err != nil {
 		return err
 	}
 	if o.ElectionTimeout < 100*time.Millisecond || o.ElectionTimeout > time.Minute {
-		return muster.InvalidField("election-timeout", "%s is not between 100ms and 1m", o.ElectionTimeout)
+		return model.InvalidField("election-timeout", "%s is not between 100ms and 1m", o.ElectionTimeout)
 	}
 	if o.Advertise == "" {
 		return nil
@@ -55,7 +55,7 @@ func (o SeveralOptions) validate() error {
 	host, _, _ := net.SplitHostPort(o.advertised("1"))
 	_, err := auth.ParseJoin(auth.JoinToken{ID: "t-0"}.Text() + "@" + o.Advertise)
 	if err != nil || isUnspecified(host) {
-		return muster.InvalidField("advertise", "%.80q is not HOST or HOST:PORT of this machine", o.Advertise)
+		return model.InvalidField("advertise", "%.80q is not HOST or HOST:PORT of this machine", o.Advertise)
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func (o SeveralOptions) advertised(port string) string {
 // checkSeveral refuses settings with which a server cannot be one of several. who names the server.
 func (o Options) checkSeveral(who string) error {
 	refuse := func(flag, why, remedy string) error {
-		return muster.Errorf(muster.Invalid, "%s runs with %s, but %s: %s", who, flag, why, remedy)
+		return model.Errorf(model.Invalid, "%s runs with %s, but %s: %s", who, flag, why, remedy)
 	}
 	switch {
 	case o.Keyless:

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/internal/quorum"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/server"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 func TestSeveral_RecoverFromALostMajority(t *testing.T) {

@@ -15,10 +15,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/internal/rowtest"
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/rowtest"
+	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/server"
 )
@@ -91,7 +91,7 @@ func (c *several) client(name, key string) *client.Client {
 
 // invitation returns the value of --join-server.
 func (c *several) invitation(forServer bool) string {
-	token, err := c.api.CreateJoinToken(c.t.Context(), muster.CreateJoinTokenInput{Server: forServer})
+	token, err := c.api.CreateJoinToken(c.t.Context(), model.CreateJoinTokenInput{Server: forServer})
 	check(c.t, err)
 	return token.Text + "@" + strings.TrimSuffix(strings.TrimPrefix(c.api.URL(), "https://"), "/graphql")
 }
@@ -149,7 +149,7 @@ func (m *member) end(t *testing.T) (err error) {
 	return err
 }
 
-func (c *several) list() []*muster.Server {
+func (c *several) list() []*model.Server {
 	all, _ := c.api.Servers(c.t.Context()) // empty while there is no leader
 	return all
 }
@@ -159,12 +159,12 @@ func (c *several) settle() (leader string) {
 	c.t.Helper()
 	eventually(c.t, "the servers are current", func() bool {
 		all := c.list()
-		return len(all) > 0 && !slices.ContainsFunc(all, func(s *muster.Server) bool {
-			if s.Role == muster.ServerLeader {
+		return len(all) > 0 && !slices.ContainsFunc(all, func(s *model.Server) bool {
+			if s.Role == model.ServerLeader {
 				leader = s.Name
 			}
 			return c.all[s.Name].cancel != nil &&
-				(s.Status != muster.ServerCurrent || s.Votes != (len(all) > 2 || s.Role == muster.ServerLeader))
+				(s.Status != model.ServerCurrent || s.Votes != (len(all) > 2 || s.Role == model.ServerLeader))
 		})
 	})
 	return leader
@@ -175,7 +175,7 @@ func (c *several) follower() string {
 	leader := c.settle()
 	for _, s := range c.list() {
 		runs := c.all[s.Name].cancel != nil // a server is still listed as current just after its stop
-		if runs && s.Name != leader && s.Role != muster.ServerVoteOnly && s.Status == muster.ServerCurrent {
+		if runs && s.Name != leader && s.Role != model.ServerVoteOnly && s.Status == model.ServerCurrent {
 			return s.Name
 		}
 	}
@@ -191,7 +191,7 @@ func (c *several) risks(text string) {
 		if err != nil {
 			return false
 		}
-		k := slices.IndexFunc(h.Conditions, func(c client.Condition) bool { return c.Name == muster.ServersAtRisk })
+		k := slices.IndexFunc(h.Conditions, func(c client.Condition) bool { return c.Name == model.ServersAtRisk })
 		return k < 0 && text == "" || k >= 0 && text != "" && strings.Contains(h.Conditions[k].Reason, text)
 	})
 }
@@ -213,7 +213,7 @@ func (c *several) isNotReady(name, reason string) {
 func (c *several) write(service string, n int) {
 	c.t.Helper()
 	for k := range n {
-		_, err := c.api.Register(c.t.Context(), muster.RegisterInput{
+		_, err := c.api.Register(c.t.Context(), model.RegisterInput{
 			Cluster: "prod", Protocol: "http", Service: service, Address: fmt.Sprint("192.0.2.", k+1),
 		})
 		check(c.t, err)
@@ -222,7 +222,7 @@ func (c *several) write(service string, n int) {
 
 func (c *several) has(service string, n int) {
 	c.t.Helper()
-	found, err := c.api.Registrations(c.t.Context(), muster.RegistrationFilter{Service: service}, false)
+	found, err := c.api.Registrations(c.t.Context(), model.RegistrationFilter{Service: service}, false)
 	if check(c.t, err); len(found.Entries) != n {
 		c.t.Errorf("%s has %d entries, want %d", service, len(found.Entries), n)
 	}

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/internal/quorum"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/server"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // One server becomes three under a watch. All that was acknowledged is there after the loss of the leader.
@@ -47,7 +47,7 @@ func TestSeveral_AnotherTakesOver(t *testing.T) {
 	}
 
 	through := c.client("s2", c.key)
-	viewer, err := through.CreateAccessKey(ctx, muster.CreateAccessKeyInput{Name: "v", Role: muster.Viewer})
+	viewer, err := through.CreateAccessKey(ctx, model.CreateAccessKeyInput{Name: "v", Role: model.Viewer})
 	check(t, err)
 	rotated, err := through.RotateCertificateAuthority(ctx, "")
 	check(t, err)

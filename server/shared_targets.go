@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/backup"
-	"github.com/muster-cloud/muster/internal/quorum"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // markerPath is the call by which the leader has a member read a marker in a target of backups.
@@ -36,7 +36,7 @@ func (o Options) backupTargets() map[string]string {
 func (s *Server) serveMarker(w http.ResponseWriter, r *http.Request) {
 	var request markerRequest
 	if err := json.NewDecoder(r.Body).Decode(&request); err != nil {
-		writeError(w, muster.Errorf(muster.Invalid, "read the request: %w", err))
+		writeError(w, model.Errorf(model.Invalid, "read the request: %w", err))
 		return
 	}
 	if !s.readingMarker.TryLock() { // each read of a mount that hangs would cost a thread
@@ -46,7 +46,7 @@ func (s *Server) serveMarker(w http.ResponseWriter, r *http.Request) {
 	defer s.readingMarker.Unlock()
 	reason := ""
 	if place, set := s.options.backupTargets()[request.Flag]; set { // otherwise the settings are reported to differ
-		if err := backup.ReadMarker(r.Context(), place, request.Name); muster.CodeOf(err) == muster.NotFound {
+		if err := backup.ReadMarker(r.Context(), place, request.Name); model.CodeOf(err) == model.NotFound {
 			reason = "it does not see a file that the leader has written there"
 		} else if err != nil {
 			reason = err.Error()
@@ -116,7 +116,7 @@ func (t *term) ensureMarker(ctx context.Context, flag string, markers map[string
 	defer cancel()
 	place := t.options.backupTargets()[flag]
 	if markers[flag] != "" {
-		if err := backup.ReadMarker(ctx, place, markers[flag]); muster.CodeOf(err) != muster.NotFound {
+		if err := backup.ReadMarker(ctx, place, markers[flag]); model.CodeOf(err) != model.NotFound {
 			return err
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"mime"
 	"net/http"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // signIn exchanges a one-time code for an access key: POST /sign-in with {"code": "…"} responds with {"key": "…"}.
@@ -13,20 +13,20 @@ func (t *term) signIn() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
 			writeErrorStatus(w, http.StatusUnsupportedMediaType,
-				muster.Errorf(muster.Invalid, "send the code as application/json"))
+				model.Errorf(model.Invalid, "send the code as application/json"))
 			return
 		}
 		var in struct {
 			Code string `json:"code"`
 		}
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4096)).Decode(&in); err != nil {
-			writeError(w, muster.Errorf(muster.Invalid, `send a JSON object such as {"code": "…"}`))
+			writeError(w, model.Errorf(model.Invalid, `send a JSON object such as {"code": "…"}`))
 			return
 		}
 		addr := remote(r)
 		key, err := t.registry.RedeemSignIn(r.Context(), in.Code, addr.String())
 		if err != nil {
-			if muster.CodeOf(err) == muster.Unauthenticated {
+			if model.CodeOf(err) == model.Unauthenticated {
 				err = t.auth.failed(addr, "signIn", err)
 			}
 			refuseCaller(w, err)

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/graph/transport"
-	"github.com/muster-cloud/muster/internal/quorum"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/watch"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // deposedTimeout is drainTimeout for a server that no longer leads. Its requests cannot succeed.

@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/feedcluster"
-	"github.com/muster-cloud/muster/internal/quorum"
 	"github.com/muster-cloud/muster/internal/textfile"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
+	"github.com/muster-cloud/muster/server/internal/feedcluster"
+	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
 // servesTLS reports whether other machines connect with TLS.
@@ -36,13 +36,13 @@ func (o Options) InsecureAt() string {
 func (o Options) checkTLS() error {
 	switch {
 	case o.TLSCert != "" && o.TLSKey == "":
-		return muster.InvalidField("tls-key", "--tls-cert requires --tls-key; set both or neither")
+		return model.InvalidField("tls-key", "--tls-cert requires --tls-key; set both or neither")
 	case o.TLSKey != "" && o.TLSCert == "":
-		return muster.InvalidField("tls-cert", "--tls-key requires --tls-cert; set both or neither")
+		return model.InvalidField("tls-cert", "--tls-key requires --tls-cert; set both or neither")
 	}
 	for _, name := range o.TLSNames {
 		if !validName(name) {
-			return muster.InvalidField("tls-name", "%q is neither a name nor an IP address", printable(name))
+			return model.InvalidField("tls-name", "%q is neither a name nor an IP address", printable(name))
 		}
 	}
 	return nil
@@ -202,7 +202,7 @@ func (g *givenCertificate) open() error {
 func (g *givenCertificate) loadLocked(version [2]fileVersion) error {
 	pair, err := g.read()
 	if err != nil {
-		return muster.Errorf(muster.Invalid,
+		return model.Errorf(model.Invalid,
 			"the certificate %s with the key %s cannot be used: %w", g.cert, g.key, err)
 	}
 	g.loaded, g.version = &pair, version
@@ -226,10 +226,10 @@ func (g *givenCertificate) versions() (v [2]fileVersion, err error) {
 	for i, path := range []string{g.cert, g.key} {
 		info, err := os.Stat(path)
 		if err != nil {
-			return v, muster.Errorf(muster.Invalid, "%s cannot be read: %w; see --tls-cert and --tls-key", path, err)
+			return v, model.Errorf(model.Invalid, "%s cannot be read: %w; see --tls-cert and --tls-key", path, err)
 		}
 		if i == 1 && info.Mode().Perm()&0o007 != 0 {
-			return v, muster.Errorf(muster.Forbidden, "%s is readable by every user (mode %04o): run chmod 600 %s, and replace the key if others may have read it",
+			return v, model.Errorf(model.Forbidden, "%s is readable by every user (mode %04o): run chmod 600 %s, and replace the key if others may have read it",
 				path, info.Mode().Perm(), path)
 		}
 		v[i] = fileVersion{info.ModTime(), info.Size()}

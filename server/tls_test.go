@@ -26,11 +26,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/hollow"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/textfile/texttest"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 	"github.com/muster-cloud/muster/server"
 )
@@ -99,7 +99,7 @@ func (s *secured) client(trust auth.Trust, key string) *client.Client {
 	return c
 }
 
-func (s *secured) join(id muster.NodeID, token string) (*agent.Credentials, error) {
+func (s *secured) join(id model.NodeID, token string) (*agent.Credentials, error) {
 	s.t.Helper()
 	join, err := auth.ParseJoin(token + "@" + s.Addr().String())
 	if err != nil {
@@ -124,14 +124,14 @@ func (s *secured) rotate(admin *client.Client) {
 	if len(after) != len(before)+1 || !after[0].Issues || after[1].Issues || after[1].Pin != before[0].Pin {
 		s.t.Errorf("of %+v it made %+v", before, after)
 	}
-	if _, err := admin.RotateCertificateAuthority(s.t.Context(), before[0].Pin); muster.CodeOf(err) != muster.Conflict {
+	if _, err := admin.RotateCertificateAuthority(s.t.Context(), before[0].Pin); model.CodeOf(err) != model.Conflict {
 		s.t.Errorf("the same was replaced twice: %v", err)
 	}
 }
 
 func (s *secured) token(admin *client.Client) string {
 	s.t.Helper()
-	made, err := admin.CreateJoinToken(s.t.Context(), muster.CreateJoinTokenInput{})
+	made, err := admin.CreateJoinToken(s.t.Context(), model.CreateJoinTokenInput{})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func (s *secured) token(admin *client.Client) string {
 
 // serve runs the agent of a node that joined, and returns where it takes calls. Each of its
 // own calls is by a new connection.
-func (s *secured) serve(id muster.NodeID, c *agent.Credentials, log *slog.Logger) *net.TCPAddr {
+func (s *secured) serve(id model.NodeID, c *agent.Credentials, log *slog.Logger) *net.TCPAddr {
 	s.t.Helper()
 	at := make(chan net.Addr, 1)
 	api, err := client.New(client.Options{URL: c.Server(), Key: c.Key(), Trust: c.Trust, Transport: &http.Transport{DisableKeepAlives: true}})
@@ -198,7 +198,7 @@ func (s *secured) count(name string) int {
 
 func launchOn(t *testing.T, c *client.Client, node string) {
 	t.Helper()
-	if _, err := c.LaunchInstance(t.Context(), muster.LaunchInstanceInput{Type: muster.Nano, NodeID: &node, Image: "minimal"}); err != nil {
+	if _, err := c.LaunchInstance(t.Context(), model.LaunchInstanceInput{Type: model.Nano, NodeID: &node, Image: "minimal"}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -218,14 +218,14 @@ func TestTLS_AgentsAreCalledAsWhoTheyAre(t *testing.T) {
 	at := s.serve("one", one, nil)
 	eventually(t, "the first node is HEALTHY", func() bool {
 		n, err := admin.Node(t.Context(), "one")
-		return err == nil && n.Status == muster.Healthy
+		return err == nil && n.Status == model.Healthy
 	})
 	launchOn(t, admin, "one")
 	eventually(t, "its agent took a nudge", func() bool { return s.count("muster_server_nudges_total") == 1 })
 
 	// The second says that it is where the first one is: that one is not called in its name.
-	_, err = s.client(two.Trust(), two.Key()).RegisterNode(t.Context(), muster.RegisterNodeInput{
-		ID: "two", Hostname: "two", Addr: "127.0.0.1", Port: at.Port, Secure: true, Role: muster.Compute, CPUCount: 4, MemoryMB: 4096,
+	_, err = s.client(two.Trust(), two.Key()).RegisterNode(t.Context(), model.RegisterNodeInput{
+		ID: "two", Hostname: "two", Addr: "127.0.0.1", Port: at.Port, Secure: true, Role: model.Compute, CPUCount: 4, MemoryMB: 4096,
 		Incarnation: 1, Images: []string{"minimal"},
 	})
 	if err != nil {
@@ -245,11 +245,11 @@ func TestTLS_TokensAreForOneMachine(t *testing.T) {
 	if _, err := s.join("one", token); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.join("two", token); muster.CodeOf(err) != muster.Forbidden || !strings.Contains(err.Error(), "has been used by one") {
+	if _, err := s.join("two", token); model.CodeOf(err) != model.Forbidden || !strings.Contains(err.Error(), "has been used by one") {
 		t.Errorf("a token was used twice: %v", err)
 	}
 	other := newSecured(t, server.Options{})
-	if _, err := other.join("one", token); muster.CodeOf(err) != muster.Unauthenticated || !strings.Contains(err.Error(), "the connection may be intercepted") {
+	if _, err := other.join("one", token); model.CodeOf(err) != model.Unauthenticated || !strings.Contains(err.Error(), "the connection may be intercepted") {
 		t.Errorf("at another cluster: %v", err)
 	}
 }
@@ -270,7 +270,7 @@ func watching(t *testing.T, c *client.Client) *stream {
 		s.ended <- c.WatchNodes(ctx, nil, client.WatchOptions{}, func(e client.Event) error { s.events <- e; return nil })
 	}()
 	t.Cleanup(func() { cancel(); <-done })
-	s.await(t, func(e client.Event) bool { return e.Type == muster.EventSynced })
+	s.await(t, func(e client.Event) bool { return e.Type == model.EventSynced })
 	return s
 }
 
@@ -294,7 +294,7 @@ func (s *stream) await(t *testing.T, want func(client.Event) bool) {
 // label changes a node, which every stream tells.
 func label(t *testing.T, c *client.Client, streams []*stream, value string) {
 	t.Helper()
-	if _, err := c.LabelNode(t.Context(), muster.LabelInput{ID: "n1", Set: muster.Map{"turn": value}}); err != nil {
+	if _, err := c.LabelNode(t.Context(), model.LabelInput{ID: "n1", Set: model.Map{"turn": value}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, s := range streams {
@@ -412,7 +412,7 @@ func TestTLS_NoBeatFailsWhileAuthoritiesChange(t *testing.T) {
 	seen := warnings{slog.DiscardHandler, new(atomic.Int64), new(atomic.Value)}
 	const nodes = 3
 	for i := range nodes {
-		id := muster.NodeID(fmt.Sprint("n", i))
+		id := model.NodeID(fmt.Sprint("n", i))
 		node, err := s.join(id, s.token(admin))
 		if err != nil {
 			t.Fatal(err)
@@ -508,12 +508,12 @@ func TestTLS_RefusesKeysThatEverybodyReads(t *testing.T) {
 	dir := t.TempDir()
 	ownPair(t, dir, "registry.example")
 	o := server.Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", TLSCert: filepath.Join(dir, "own.crt"), TLSKey: filepath.Join(dir, "own.key"), Logger: slog.New(slog.DiscardHandler)}
-	for mode, want := range map[os.FileMode]muster.Code{0o600: "", 0o640: "", 0o644: muster.Forbidden} {
+	for mode, want := range map[os.FileMode]model.Code{0o600: "", 0o640: "", 0o644: model.Forbidden} {
 		if err := os.Chmod(o.TLSKey, mode); err != nil {
 			t.Fatal(err)
 		}
 		s, err := server.Open(t.Context(), o)
-		if muster.CodeOf(err) != want || err != nil && !strings.Contains(err.Error(), "chmod 600") {
+		if model.CodeOf(err) != want || err != nil && !strings.Contains(err.Error(), "chmod 600") {
 			t.Errorf("%04o: %v", mode, err)
 		}
 		if err == nil {
@@ -548,19 +548,19 @@ func TestTLS_AnAuthorityThatDoesNotFit(t *testing.T) {
 	for name, c := range map[string]struct {
 		text []byte
 		mode os.FileMode
-		want muster.Code
+		want model.Code
 		says string
 	}{
-		"another cluster's": {other, 0o600, muster.Conflict, "another cluster"},
-		"half":              {good[:len(good)/2], 0o600, muster.Invalid, "backup"},
-		"read by others":    {good, 0o644, muster.Forbidden, "chmod 600"},
+		"another cluster's": {other, 0o600, model.Conflict, "another cluster"},
+		"half":              {good[:len(good)/2], 0o600, model.Invalid, "backup"},
+		"read by others":    {good, 0o644, model.Forbidden, "chmod 600"},
 		"its own":           {good, 0o600, "", ""},
 	} {
 		if err := errors.Join(os.WriteFile(path, c.text, c.mode), os.Chmod(path, c.mode)); err != nil {
 			t.Fatal(err)
 		}
 		s, err := server.Open(t.Context(), o)
-		if muster.CodeOf(err) != c.want || err != nil && !strings.Contains(err.Error(), c.says) {
+		if model.CodeOf(err) != c.want || err != nil && !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if err == nil {
@@ -583,7 +583,7 @@ func TestTLS_LoopbackMayDoWithout(t *testing.T) {
 	label(t, secure, []*stream{watching(t, plain), watching(t, secure)}, "x")
 	// An access key is required with and without TLS.
 	for _, c := range []*client.Client{s.client(s.trust(), ""), s.client(auth.Trust{Pin: auth.PinOf(s.trust().Roots[0])}, "")} {
-		if _, err := c.Nodes(t.Context(), nil, muster.PageInput{}); muster.CodeOf(err) != muster.Unauthenticated {
+		if _, err := c.Nodes(t.Context(), nil, model.PageInput{}); model.CodeOf(err) != model.Unauthenticated {
 			t.Errorf("without a key: %v", err)
 		}
 	}

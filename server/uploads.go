@@ -13,9 +13,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/scrub"
 	"github.com/muster-cloud/muster/internal/upload"
+	"github.com/muster-cloud/muster/model"
 )
 
 const uploadsDir = "uploads" // in the data directory
@@ -29,7 +29,7 @@ func (s *Server) openUploads() (err error) {
 }
 
 // putUpload stores the files of a service: PUT /uploads/NAME with a tar file or an executable as the body, and
-// optionally Content-Digest. The response is a muster.Upload as JSON.
+// optionally Content-Digest. The response is a model.Upload as JSON.
 func (t *term) putUpload() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		control := http.NewResponseController(w)
@@ -37,7 +37,7 @@ func (t *term) putUpload() http.Handler {
 		stored, err := t.storeUpload(r, control)
 		_ = control.SetWriteDeadline(time.Now().Add(imageStall))
 		if err != nil {
-			t.registry.AuditRefused(muster.PrincipalOf(r.Context()), err)
+			t.registry.AuditRefused(model.PrincipalOf(r.Context()), err)
 			t.refuseTransfer(w, err)
 			return
 		}
@@ -46,12 +46,12 @@ func (t *term) putUpload() http.Handler {
 	})
 }
 
-func (t *term) storeUpload(r *http.Request, control *http.ResponseController) (u muster.Upload, err error) {
+func (t *term) storeUpload(r *http.Request, control *http.ResponseController) (u model.Upload, err error) {
 	name := r.PathValue("name")
-	if err := muster.CheckName("name", name); err != nil {
+	if err := model.CheckName("name", name); err != nil {
 		return u, err
 	}
-	body := &incoming{s: t, by: muster.PrincipalOf(r.Context()), from: r.Body, control: control, sum: sha256.New()}
+	body := &incoming{s: t, by: model.PrincipalOf(r.Context()), from: r.Body, control: control, sum: sha256.New()}
 	defer body.watch()()
 	if u.SHA256, u.Size, err = t.uploads.Put(body, r.ContentLength, func() error { return body.check(r) }); err != nil {
 		return u, err
@@ -59,7 +59,7 @@ func (t *term) storeUpload(r *http.Request, control *http.ResponseController) (u
 	if err := t.members.spread(r.Context()); err != nil {
 		return u, err
 	}
-	u.URL = muster.UploadURL(u.SHA256, name)
+	u.URL = model.UploadURL(u.SHA256, name)
 	return u, t.registry.AuditUpload(r.Context(), u)
 }
 
@@ -68,12 +68,12 @@ func (t *term) storeUpload(r *http.Request, control *http.ResponseController) (u
 func (t *term) getUpload() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		checksum := r.PathValue("sha256")
-		if muster.PrincipalOf(r.Context()).Role != muster.Admin && !t.registry.UsesUpload(r.Context(), checksum) {
+		if model.PrincipalOf(r.Context()).Role != model.Admin && !t.registry.UsesUpload(r.Context(), checksum) {
 			t.refuseTransfer(w, upload.Missing(checksum))
 			return
 		}
 		f, err := t.uploads.Open(checksum)
-		if muster.CodeOf(err) == muster.NotFound {
+		if model.CodeOf(err) == model.NotFound {
 			t.fetchMissingFiles(r.Context())
 			f, err = t.uploads.Open(checksum)
 		}
@@ -89,7 +89,7 @@ func (t *term) getUpload() http.Handler {
 
 // sweepUploads deletes the uploads that no service has needed for upload.Grace.
 func (t *term) sweepUploads(ctx context.Context) {
-	ctx = muster.WithPrincipal(ctx, muster.Principal{Role: muster.Admin})
+	ctx = model.WithPrincipal(ctx, model.Principal{Role: model.Admin})
 	removed, err := t.uploads.Sweep(func(checksum string) bool { return t.registry.UsesUpload(ctx, checksum) })
 	if err != nil {
 		t.log.Warn("an unused upload could not be deleted; retrying", "err", err)
@@ -101,14 +101,14 @@ func (t *term) sweepUploads(ctx context.Context) {
 
 // addUploads adds the uploads of services to a backup. Unlike images, they are always included: the server may have the
 // only copy. The manifest lists missing and damaged uploads.
-func (t *term) addUploads(ctx context.Context, b *snapshot, state *muster.State) (err error) {
+func (t *term) addUploads(ctx context.Context, b *snapshot, state *model.State) (err error) {
 	faults, services := map[string]string{}, slices.Clone(state.Services)
 	for _, r := range pinnedReleases(state) { // a stopped app has no services
 		services = append(services,
-			&muster.Service{ID: muster.ServiceID(r.ID), Name: r.Spec.Name, DeployURL: r.Spec.DeployURL})
+			&model.Service{ID: model.ServiceID(r.ID), Name: r.Spec.Name, DeployURL: r.Spec.DeployURL})
 	}
 	for _, service := range services {
-		checksum := muster.UploadChecksum(service.DeployURL)
+		checksum := model.UploadChecksum(service.DeployURL)
 		if checksum == "" || service.Gone() {
 			continue
 		}

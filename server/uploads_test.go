@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -32,9 +32,9 @@ func TestUploads_OnlyTheNodeOfAServiceGetsThem(t *testing.T) {
 	}
 	gets(admin, true)
 	gets(node, false)
-	in := muster.DeployServiceInput{Name: "app", Type: new(muster.Nano)}
-	in.DeployURL = muster.UploadURL(strings.Repeat("0", 64), "app")
-	if _, err := c.DeployService(t.Context(), in); muster.CodeOf(err) != muster.NotFound {
+	in := model.DeployServiceInput{Name: "app", Type: new(model.Nano)}
+	in.DeployURL = model.UploadURL(strings.Repeat("0", 64), "app")
+	if _, err := c.DeployService(t.Context(), in); model.CodeOf(err) != model.NotFound {
 		t.Errorf("deploying an unknown upload: %v", err)
 	}
 	in.DeployURL = u.URL
@@ -57,7 +57,7 @@ func TestUploads_TheLimitIsNamed(t *testing.T) {
 	for _, size := range []int64{int64(len(content)), -1} {
 		body := bytes.NewReader(content)
 		_, err := c.Upload(t.Context(), "app", body, size)
-		if muster.CodeOf(err) != muster.Limit || !strings.Contains(fmt.Sprint(err), "--max-upload") {
+		if model.CodeOf(err) != model.Limit || !strings.Contains(fmt.Sprint(err), "--max-upload") {
 			t.Errorf("with size %d: %v", size, err)
 		}
 	}
@@ -121,7 +121,7 @@ func TestUploads_ABackupNamesWhatItLacks(t *testing.T) {
 	}
 	u, err := c.Upload(t.Context(), "app", strings.NewReader("#!/bin/sh"), -1)
 	check(err)
-	in := muster.DeployServiceInput{Name: "app", Type: new(muster.Nano)}
+	in := model.DeployServiceInput{Name: "app", Type: new(model.Nano)}
 	in.DeployURL = u.URL
 	_, err = c.DeployService(t.Context(), in)
 	check(err)

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/model"
 )
 
 // maxRepositoryFile is the size of the largest file that restic writes, in bytes.
@@ -26,7 +26,7 @@ var repositoryPath = regexp.MustCompile(`^(?:|config|(data|index|keys|locks|snap
 func (s *Server) openRepositories() (err error) {
 	if to := s.options.VolumeBackupTo; to != "" {
 		if s.repositories, err = backup.OpenRepositories(to); err != nil {
-			return muster.InvalidField("volume-backup-to", "%v", err)
+			return model.InvalidField("volume-backup-to", "%v", err)
 		}
 	}
 	return nil
@@ -40,7 +40,7 @@ func (t *term) volumeBackups() http.Handler {
 		_ = control.SetWriteDeadline(time.Time{}) // a deadline that has passed cannot always be extended
 		err := t.serveRepository(w, r, control)
 		_ = control.SetWriteDeadline(time.Now().Add(imageStall))
-		known, ok := errors.AsType[*muster.Error](err)
+		known, ok := errors.AsType[*model.Error](err)
 		switch {
 		case ok && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)):
 			_, _ = io.Copy(io.Discard, r.Body) // otherwise the node may see only that the connection broke
@@ -60,9 +60,9 @@ func (t *term) serveRepository(w http.ResponseWriter, r *http.Request, control *
 	case err != nil:
 		return err
 	case parts == nil || t.repositories == nil:
-		return muster.Errorf(muster.Invalid, "the path is not one of a repository of this server")
+		return model.Errorf(model.Invalid, "the path is not one of a repository of this server")
 	case !reads && !write:
-		return muster.Errorf(muster.Forbidden, "only a backup may change a repository")
+		return model.Errorf(model.Forbidden, "only a backup may change a repository")
 	}
 	name, checksum := path.Join(volume, rest), parts[2]
 	if parts[1] == "data" && checksum != "" {
@@ -80,17 +80,17 @@ func (t *term) serveRepository(w http.ResponseWriter, r *http.Request, control *
 		}
 		defer content.Close()
 		w.Header().Set("Content-Type", "application/octet-stream")
-		to := &download{ResponseWriter: w, s: t, by: muster.PrincipalOf(ctx), control: control}
+		to := &download{ResponseWriter: w, s: t, by: model.PrincipalOf(ctx), control: control}
 		http.ServeContent(to, r, "", time.Time{}, content)
 		return nil
 	case isFile && r.Method == http.MethodDelete:
 		return t.repositories.Delete(ctx, name)
 	case isFile && r.Method == http.MethodPost && r.ContentLength >= 0 && r.ContentLength <= maxRepositoryFile:
-		body := &incoming{s: t, by: muster.PrincipalOf(ctx), from: r.Body, control: control, sum: sha256.New()}
+		body := &incoming{s: t, by: model.PrincipalOf(ctx), from: r.Body, control: control, sum: sha256.New()}
 		defer body.watch()()
 		return t.repositories.Put(ctx, name, r.ContentLength, &namedByChecksum{body, checksum})
 	}
-	return muster.Errorf(muster.Invalid, "the request is not one of restic's REST protocol")
+	return model.Errorf(model.Invalid, "the request is not one of restic's REST protocol")
 }
 
 func (t *term) createRepository(ctx context.Context, volume string) error {
@@ -124,7 +124,7 @@ type namedByChecksum struct {
 func (n *namedByChecksum) Read(p []byte) (int, error) {
 	count, err := n.incoming.Read(p)
 	if errors.Is(err, io.EOF) && n.checksum != "" && hex.EncodeToString(n.sum.Sum(nil)) != n.checksum {
-		err = muster.Errorf(muster.Unavailable, "the file was damaged in transit")
+		err = model.Errorf(model.Unavailable, "the file was damaged in transit")
 	}
 	return count, err
 }

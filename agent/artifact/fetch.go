@@ -21,7 +21,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Defaults of Options.
@@ -84,7 +84,7 @@ type Fetched struct {
 func (f *Fetcher) Fetch(ctx context.Context, from, checksum string) (*Fetched, error) {
 	u, err := url.Parse(from)
 	if err != nil {
-		return nil, muster.InvalidField("deployUrl", "%.200q is not a URL", from)
+		return nil, model.InvalidField("deployUrl", "%.200q is not a URL", from)
 	}
 	if err := f.check(u); err != nil {
 		return nil, explain(ctx, u, err)
@@ -97,7 +97,7 @@ func (f *Fetcher) Fetch(ctx context.Context, from, checksum string) (*Fetched, e
 		return nil, err
 	}
 	if checksum != "" && !strings.EqualFold(checksum, got.SHA256) {
-		err := muster.InvalidField("sha256", "the file at %s has the checksum %s, not %s: replace the file, or deploy the service again with the right checksum", u.Redacted(), got.SHA256, strings.ToLower(checksum))
+		err := model.InvalidField("sha256", "the file at %s has the checksum %s, not %s: replace the file, or deploy the service again with the right checksum", u.Redacted(), got.SHA256, strings.ToLower(checksum))
 		return nil, errors.Join(err, got.Close())
 	}
 	return got, nil
@@ -151,7 +151,7 @@ func (f *Fetcher) copy(ctx context.Context, to *Fetched, source io.Reader, stall
 		n, err := source.Read(buffer)
 		stall.Reset(f.o.Stall)
 		if to.Size += int64(n); to.Size > f.o.Limit {
-			return muster.Errorf(muster.Limit,
+			return model.Errorf(model.Limit,
 				"the file has more than %d bytes: make it smaller, or raise the agent's --artifact-limit", f.o.Limit)
 		}
 		sum.Write(buffer[:n])
@@ -165,7 +165,7 @@ func (f *Fetcher) copy(ctx context.Context, to *Fetched, source io.Reader, stall
 			err = ctx.Err()
 		}
 		if err != nil {
-			return muster.Errorf(muster.Unavailable, "the transfer broke off after %d bytes: %w", to.Size, err)
+			return model.Errorf(model.Unavailable, "the transfer broke off after %d bytes: %w", to.Size, err)
 		}
 	}
 	to.SHA256 = hex.EncodeToString(sum.Sum(nil))
@@ -176,7 +176,7 @@ func (f *Fetcher) copy(ctx context.Context, to *Fetched, source io.Reader, stall
 // full adds the next step to the error of a full disk.
 func (f *Fetcher) full(err error) error {
 	if errors.Is(err, unix.ENOSPC) {
-		return muster.Errorf(muster.Unavailable, "%w: free some space on the disk of %s", err, f.dir())
+		return model.Errorf(model.Unavailable, "%w: free some space on the disk of %s", err, f.dir())
 	}
 	return err
 }
@@ -184,10 +184,10 @@ func (f *Fetcher) full(err error) error {
 // explain adds the URL to an error.
 func explain(ctx context.Context, u *url.URL, err error) error {
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {
-		err = muster.Errorf(muster.Unavailable, "%w", cause)
+		err = model.Errorf(model.Unavailable, "%w", cause)
 	}
-	code := muster.CodeOf(err)
-	return &muster.Error{Code: code, Message: fmt.Sprintf("fetch %.300s: %v", u.Redacted(), err), Err: err}
+	code := model.CodeOf(err)
+	return &model.Error{Code: code, Message: fmt.Sprintf("fetch %.300s: %v", u.Redacted(), err), Err: err}
 }
 
 // check refuses URLs that are not allowed, even if the artifact is cached.
@@ -199,7 +199,7 @@ func (f *Fetcher) check(u *url.URL) error {
 		_, _, err := f.allowed(u)
 		return err
 	}
-	return muster.InvalidField("deployUrl", "the scheme is neither http, https nor file")
+	return model.InvalidField("deployUrl", "the scheme is neither http, https nor file")
 }
 
 func (f *Fetcher) open(ctx context.Context, u *url.URL) (io.ReadCloser, error) {
@@ -212,7 +212,7 @@ func (f *Fetcher) open(ctx context.Context, u *url.URL) (io.ReadCloser, error) {
 func (f *Fetcher) get(ctx context.Context, u *url.URL) (io.ReadCloser, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
-		return nil, muster.Errorf(muster.Invalid, "%w", err)
+		return nil, model.Errorf(model.Invalid, "%w", err)
 	}
 	client := http.Client{Transport: f.o.Transport, CheckRedirect: func(next *http.Request, via []*http.Request) error {
 		switch {
@@ -228,27 +228,27 @@ func (f *Fetcher) get(ctx context.Context, u *url.URL) (io.ReadCloser, error) {
 		if failed, ok := errors.AsType[*url.Error](err); ok {
 			err = failed.Err // without the URL, which explain adds
 		}
-		return nil, muster.Errorf(muster.Unavailable, "%w", err)
+		return nil, model.Errorf(model.Unavailable, "%w", err)
 	}
 	if response.StatusCode == http.StatusOK {
 		return response.Body, nil
 	}
-	code := muster.Unavailable
+	code := model.Unavailable
 	if response.StatusCode/100 == 4 && response.StatusCode != http.StatusTooManyRequests && response.StatusCode != http.StatusRequestTimeout {
-		code = muster.NotFound
+		code = model.NotFound
 	}
-	return nil, errors.Join(muster.Errorf(code, "the server answered %.100s", response.Status), response.Body.Close())
+	return nil, errors.Join(model.Errorf(code, "the server answered %.100s", response.Status), response.Body.Close())
 }
 
 // allowed returns the allowed directory that contains the file, and the path of the file in it.
 func (f *Fetcher) allowed(u *url.URL) (dir, name string, err error) {
 	path := filepath.Clean(u.Path)
 	if u.Host != "" || !filepath.IsAbs(path) {
-		return "", "", muster.InvalidField("deployUrl", "use three slashes and an absolute path, as in file:///app")
+		return "", "", model.InvalidField("deployUrl", "use three slashes and an absolute path, as in file:///app")
 	}
-	i := slices.IndexFunc(f.o.HostPaths, func(dir string) bool { return muster.Within(path, dir) })
+	i := slices.IndexFunc(f.o.HostPaths, func(dir string) bool { return model.Within(path, dir) })
 	if i < 0 {
-		return "", "", muster.Errorf(muster.Forbidden, "the path is not allowed on this node: start its agent with --allow-host-path %s, or serve the file over HTTP", filepath.Dir(path))
+		return "", "", model.Errorf(model.Forbidden, "the path is not allowed on this node: start its agent with --allow-host-path %s, or serve the file over HTTP", filepath.Dir(path))
 	}
 	name, err = filepath.Rel(f.o.HostPaths[i], path)
 	return f.o.HostPaths[i], name, err
@@ -264,15 +264,15 @@ func (f *Fetcher) file(u *url.URL) (io.ReadCloser, error) {
 	// are read.
 	root, err := os.OpenRoot(dir)
 	if err != nil {
-		return nil, muster.Errorf(muster.NotFound, "%w", err)
+		return nil, model.Errorf(model.NotFound, "%w", err)
 	}
 	defer root.Close()
 	opened, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a pipe would wait for a writer
 	if err != nil {
-		return nil, muster.Errorf(muster.NotFound, "%w", err)
+		return nil, model.Errorf(model.NotFound, "%w", err)
 	}
 	if info, err := opened.Stat(); err != nil || !info.Mode().IsRegular() {
-		return nil, errors.Join(muster.Errorf(muster.Invalid, "it is not a regular file"), err, opened.Close())
+		return nil, errors.Join(model.Errorf(model.Invalid, "it is not a regular file"), err, opened.Close())
 	}
 	return opened, nil
 }

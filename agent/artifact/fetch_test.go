@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/artifact"
+	"github.com/muster-cloud/muster/model"
 )
 
 func sumOf(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
@@ -84,44 +84,44 @@ func TestFetch(t *testing.T) {
 	hello := sumOf("hello")
 	for name, c := range map[string]struct {
 		url, sum string
-		code     muster.Code // empty: it is got
+		code     model.Code // empty: it is got
 		message  string
 	}{
 		"without a checksum":     {server.URL + "/app", "", "", ""},
 		"with its checksum":      {server.URL + "/app", hello, "", ""},
 		"in upper case":          {server.URL + "/app", strings.ToUpper(hello), "", ""},
-		"with another checksum":  {server.URL + "/app", sumOf("x"), muster.Invalid, "has the checksum " + hello + ", not " + sumOf("x")},
+		"with another checksum":  {server.URL + "/app", sumOf("x"), model.Invalid, "has the checksum " + hello + ", not " + sumOf("x")},
 		"moved":                  {server.URL + "/moved", hello, "", ""},
-		"moved for ever":         {server.URL + "/round", "", muster.Unavailable, "more than 5 redirects"},
-		"moved to a file":        {server.URL + "/to-file", "", muster.Unavailable, "unsupported protocol scheme"},
-		"not there":              {server.URL + "/nothing", "", muster.NotFound, "the server answered 404"},
-		"a broken server":        {server.URL + "/broken", "", muster.Unavailable, "the server answered 502"},
-		"nobody answers":         {"http://127.0.0.1:1/app", "", muster.Unavailable, "connection refused"},
-		"too large":              {server.URL + "/large", "", muster.Limit, "more than 1000 bytes: make it smaller, or raise the agent's --artifact-limit"},
-		"cut":                    {server.URL + "/cut", "", muster.Unavailable, "broke off after 4 bytes"},
-		"no answer comes":        {server.URL + "/stalls", "", muster.Unavailable, "no data received for 200ms"},
-		"nothing more comes":     {server.URL + "/stalls-later", "", muster.Unavailable, "no data received for 200ms"},
-		"no URL":                 {"://", "", muster.Invalid, "is not a URL"},
-		"another scheme":         {"ftp://127.0.0.1/app", "", muster.Invalid, "neither http, https nor file"},
+		"moved for ever":         {server.URL + "/round", "", model.Unavailable, "more than 5 redirects"},
+		"moved to a file":        {server.URL + "/to-file", "", model.Unavailable, "unsupported protocol scheme"},
+		"not there":              {server.URL + "/nothing", "", model.NotFound, "the server answered 404"},
+		"a broken server":        {server.URL + "/broken", "", model.Unavailable, "the server answered 502"},
+		"nobody answers":         {"http://127.0.0.1:1/app", "", model.Unavailable, "connection refused"},
+		"too large":              {server.URL + "/large", "", model.Limit, "more than 1000 bytes: make it smaller, or raise the agent's --artifact-limit"},
+		"cut":                    {server.URL + "/cut", "", model.Unavailable, "broke off after 4 bytes"},
+		"no answer comes":        {server.URL + "/stalls", "", model.Unavailable, "no data received for 200ms"},
+		"nothing more comes":     {server.URL + "/stalls-later", "", model.Unavailable, "no data received for 200ms"},
+		"no URL":                 {"://", "", model.Invalid, "is not a URL"},
+		"another scheme":         {"ftp://127.0.0.1/app", "", model.Invalid, "neither http, https nor file"},
 		"a file":                 {"file://" + allowed + "/app", hello, "", ""},
 		"a link that stays":      {"file://" + allowed + "/link", hello, "", ""},
-		"a file elsewhere":       {"file:///etc/passwd", "", muster.Forbidden, "--allow-host-path /etc"},
-		"a file beside":          {"file://" + filepath.Dir(allowed) + "/secret", "", muster.Forbidden, "not allowed"},
-		"a file by dots":         {"file://" + allowed + "/../secret", "", muster.Forbidden, "not allowed"},
-		"a file by encoded dots": {"file://" + allowed + "/%2e%2e/secret", "", muster.Forbidden, "not allowed"},
-		"a name that begins so":  {"file://" + allowed + "-other/app", "", muster.Forbidden, "not allowed"},
-		"a link that leads out":  {"file://" + allowed + "/out", "", muster.NotFound, "escapes"},
-		"an absolute link":       {"file://" + allowed + "/absolute", "", muster.NotFound, "escapes"},
-		"a pipe":                 {"file://" + allowed + "/pipe", "", muster.Invalid, "not a regular file"},
-		"a directory":            {"file://" + allowed, "", muster.Invalid, "not a regular file"},
-		"a file that is missing": {"file://" + allowed + "/nothing", "", muster.NotFound, "no such file"},
-		"a file of a host":       {"file://example.org" + allowed + "/app", "", muster.Invalid, "three slashes"},
+		"a file elsewhere":       {"file:///etc/passwd", "", model.Forbidden, "--allow-host-path /etc"},
+		"a file beside":          {"file://" + filepath.Dir(allowed) + "/secret", "", model.Forbidden, "not allowed"},
+		"a file by dots":         {"file://" + allowed + "/../secret", "", model.Forbidden, "not allowed"},
+		"a file by encoded dots": {"file://" + allowed + "/%2e%2e/secret", "", model.Forbidden, "not allowed"},
+		"a name that begins so":  {"file://" + allowed + "-other/app", "", model.Forbidden, "not allowed"},
+		"a link that leads out":  {"file://" + allowed + "/out", "", model.NotFound, "escapes"},
+		"an absolute link":       {"file://" + allowed + "/absolute", "", model.NotFound, "escapes"},
+		"a pipe":                 {"file://" + allowed + "/pipe", "", model.Invalid, "not a regular file"},
+		"a directory":            {"file://" + allowed, "", model.Invalid, "not a regular file"},
+		"a file that is missing": {"file://" + allowed + "/nothing", "", model.NotFound, "no such file"},
+		"a file of a host":       {"file://example.org" + allowed + "/app", "", model.Invalid, "three slashes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := f.Fetch(t.Context(), c.url, c.sum)
 			if c.code != "" {
-				if muster.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.message) {
-					t.Errorf("%v (%s), want %s saying %q", err, muster.CodeOf(err), c.code, c.message)
+				if model.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.message) {
+					t.Errorf("%v (%s), want %s saying %q", err, model.CodeOf(err), c.code, c.message)
 				}
 				return
 			}
@@ -154,11 +154,11 @@ func TestFetch_NotFromTLSToNone(t *testing.T) {
 	server := httptest.NewTLSServer(http.RedirectHandler(plain.URL+"/app", http.StatusFound))
 	defer server.Close()
 	_, err := artifact.New(artifact.Options{Transport: server.Client().Transport}).Fetch(t.Context(), server.URL, "")
-	if muster.CodeOf(err) != muster.Unavailable || !strings.Contains(err.Error(), "without TLS") {
+	if model.CodeOf(err) != model.Unavailable || !strings.Contains(err.Error(), "without TLS") {
 		t.Errorf("%v", err)
 	}
 	_, err = artifact.New(artifact.Options{}).Fetch(t.Context(), server.URL, "")
-	if muster.CodeOf(err) != muster.Unavailable || !strings.Contains(err.Error(), "certificate") {
+	if model.CodeOf(err) != model.Unavailable || !strings.Contains(err.Error(), "certificate") {
 		t.Errorf("a certificate that nobody knows: %v", err)
 	}
 }

@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
 )
 
 // digest matches the names of cached artifacts.
@@ -42,7 +42,7 @@ func (f *Fetcher) Keep(got *Fetched, used map[string]bool) error {
 	}
 	others = slices.DeleteFunc(others, func(c keptCopy) bool { return c.digest == got.SHA256 })
 	if needed(others, used)+got.Size > f.o.Keep {
-		return muster.Errorf(muster.Limit,
+		return model.Errorf(model.Limit,
 			"the artifacts of this node's services exceed the cache limit of %d bytes: raise --artifact-keep", f.o.Keep)
 	}
 	if err := f.trim(others, f.o.Keep-got.Size, used); err != nil {

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/artifact"
+	"github.com/muster-cloud/muster/model"
 )
 
 // origin answers every path with its last part, repeated, and counts how often it is asked.
@@ -177,7 +177,7 @@ func TestKeep_NeverInsteadOfWhatIsInUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer got.Close()
-	if err := f.Keep(got, uses("a", "b", "c")); muster.CodeOf(err) != muster.Limit || !strings.Contains(err.Error(), "--artifact-keep") {
+	if err := f.Keep(got, uses("a", "b", "c")); model.CodeOf(err) != model.Limit || !strings.Contains(err.Error(), "--artifact-keep") {
 		t.Errorf("without room: %v", err)
 	}
 	o.wantKept("a", "b")
@@ -282,7 +282,7 @@ func TestKeep_NotWhatIsForbidden(t *testing.T) {
 	}
 	again.Close()
 	f = artifact.New(artifact.Options{Dir: o.dir})
-	if _, err := f.Fetch(t.Context(), "file://"+path, sum("a")); muster.CodeOf(err) != muster.Forbidden {
+	if _, err := f.Fetch(t.Context(), "file://"+path, sum("a")); model.CodeOf(err) != model.Forbidden {
 		t.Errorf("not allowed any more: %v", err)
 	}
 }

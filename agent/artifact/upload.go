@@ -6,7 +6,7 @@ import (
 	"io"
 	"net/url"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Uploads is the source of the files that were uploaded to the server. *client.Client implements it.
@@ -21,12 +21,12 @@ func (f *Fetcher) FetchUpload(ctx context.Context, server Uploads, checksum stri
 		return got, err
 	}
 	open := func(ctx context.Context, _ *url.URL) (io.ReadCloser, error) { return server.OpenUpload(ctx, checksum) }
-	got, err := f.download(ctx, &url.URL{Scheme: muster.UploadScheme, Host: checksum}, open)
+	got, err := f.download(ctx, &url.URL{Scheme: model.UploadScheme, Host: checksum}, open)
 	if err != nil {
 		return nil, err
 	}
 	if got.SHA256 != checksum {
-		return nil, errors.Join(muster.Errorf(muster.Invalid, "the server's copy of the upload %s is damaged: "+
+		return nil, errors.Join(model.Errorf(model.Invalid, "the server's copy of the upload %s is damaged: "+
 			"upload the files again, then restart the service", checksum), got.Close())
 	}
 	return got, nil

@@ -9,17 +9,17 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Options configures a Checker. Checks must have been validated.
 type Options struct {
-	Checks  []muster.Check
+	Checks  []model.Check
 	Probe   Probe
 	Started time.Time // when the service started: initial delays begin then; default: when Run is called
 	// Before has earlier results, for example from before a restart of the agent. Their statuses hold until enough runs
 	// contradict them. Default: all checks are UNKNOWN.
-	Before []muster.CheckResult
+	Before []model.CheckResult
 	// Changed is called from any goroutine when the status of a check has changed. Default: no call.
 	Changed func()
 	Slots   chan struct{} // limits the runs at a time on the node to its capacity; default: no limit
@@ -50,10 +50,10 @@ type Checker struct {
 
 // state is the state of one check. The Checker's mu guards hysteresis, stuck and result.
 type state struct {
-	check      muster.Check
+	check      model.Check
 	hysteresis Hysteresis
 	stuck      stuckCounter
-	result     muster.CheckResult
+	result     model.CheckResult
 	reported   chan struct{} // TTL: signals a report
 }
 
@@ -70,10 +70,10 @@ func New(o Options) *Checker {
 			check:      check,
 			hysteresis: Hysteresis{FailAfter: check.FailAfter, PassAfter: check.PassAfter},
 			stuck:      stuckCounter{starting: started.Add(check.InitialDelay + max(startTime, check.StartPeriod))},
-			result:     muster.CheckResult{Name: check.Name, Status: muster.CheckUnknown},
+			result:     model.CheckResult{Name: check.Name, Status: model.CheckUnknown},
 			reported:   make(chan struct{}, 1),
 		}
-		i := slices.IndexFunc(o.Before, func(r muster.CheckResult) bool { return r.Name == check.Name })
+		i := slices.IndexFunc(o.Before, func(r model.CheckResult) bool { return r.Name == check.Name })
 		if i >= 0 && o.Before[i].Status.Valid() {
 			s.result, s.hysteresis.status = o.Before[i], o.Before[i].Status
 		}
@@ -91,7 +91,7 @@ func (c *Checker) Run(ctx context.Context) error {
 			if !sleep(ctx, time.Until(started.Add(s.check.InitialDelay))) {
 				return nil
 			}
-			if s.check.Kind == muster.TTLCheck {
+			if s.check.Kind == model.TTLCheck {
 				c.await(ctx, s)
 			} else if c.begin(ctx, s, started) {
 				c.repeat(ctx, s)
@@ -124,7 +124,7 @@ func (c *Checker) begin(ctx context.Context, s *state, started time.Time) bool {
 		if time.Since(started) < s.check.InitialDelay+s.check.StartPeriod {
 			starting, pause = true, min(pause, startInterval, s.check.Interval)
 		}
-		if !starting || o.Status == muster.CheckOK || o.Status == muster.CheckWarning {
+		if !starting || o.Status == model.CheckOK || o.Status == model.CheckWarning {
 			c.note(s, o)
 			return true
 		}
@@ -202,7 +202,7 @@ func (c *Checker) await(ctx context.Context, s *state) {
 			return
 		case <-s.reported:
 		case <-timer.C:
-			c.note(s, Outcome{muster.CheckCritical, fmt.Sprintf("no status reported for %s", s.check.Interval)})
+			c.note(s, Outcome{model.CheckCritical, fmt.Sprintf("no status reported for %s", s.check.Interval)})
 		}
 		timer.Reset(s.check.Interval)
 	}
@@ -229,17 +229,17 @@ func (c *Checker) note(s *state, o Outcome) {
 
 // Report records the status that a service reports for its TTL check. NOT_FOUND: the service has no TTL check of that
 // name; INVALID: the status does not exist.
-func (c *Checker) Report(name string, status muster.CheckStatus, output string) error {
+func (c *Checker) Report(name string, status model.CheckStatus, output string) error {
 	if !status.Valid() {
-		return muster.InvalidField("status", "%.80q is not a status; use OK, WARNING, CRITICAL or UNKNOWN", status)
+		return model.InvalidField("status", "%.80q is not a status; use OK, WARNING, CRITICAL or UNKNOWN", status)
 	}
 	i := slices.IndexFunc(c.checks,
-		func(s *state) bool { return s.check.Name == name && s.check.Kind == muster.TTLCheck })
+		func(s *state) bool { return s.check.Name == name && s.check.Kind == model.TTLCheck })
 	if i < 0 {
-		return muster.Errorf(muster.NotFound, "the service has no TTL check %.80q", name)
+		return model.Errorf(model.NotFound, "the service has no TTL check %.80q", name)
 	}
 	s := c.checks[i]
-	c.note(s, Outcome{status, muster.Storable(output, muster.MaxOutputBytes)})
+	c.note(s, Outcome{status, model.Storable(output, model.MaxOutputBytes)})
 	select {
 	case s.reported <- struct{}{}:
 	default: // await has not received the previous one yet
@@ -248,10 +248,10 @@ func (c *Checker) Report(name string, status muster.CheckStatus, output string) 
 }
 
 // Results returns the results of all checks, in the order of Options.Checks.
-func (c *Checker) Results() []muster.CheckResult {
+func (c *Checker) Results() []model.CheckResult {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	all := make([]muster.CheckResult, len(c.checks))
+	all := make([]model.CheckResult, len(c.checks))
 	for i, s := range c.checks {
 		all[i] = s.result
 	}

@@ -11,9 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/check"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // patient is a service whose checks exit with a code that a test sets, and print something else each time.
@@ -54,11 +54,11 @@ func watch(t *testing.T, o check.Options, fn func(t *testing.T, p *patient, c *c
 	})
 }
 
-func execCheck(name string) muster.Check {
-	return muster.Check{Name: name, Kind: muster.ExecCheck, Command: []string{"x"}}
+func execCheck(name string) model.Check {
+	return model.Check{Name: name, Kind: model.ExecCheck, Command: []string{"x"}}
 }
 
-func expect(t *testing.T, p *patient, c *check.Checker, status muster.CheckStatus, runs, changes int64) {
+func expect(t *testing.T, p *patient, c *check.Checker, status model.CheckStatus, runs, changes int64) {
 	t.Helper()
 	synctest.Wait()
 	r := c.Results()[0]
@@ -70,26 +70,26 @@ func expect(t *testing.T, p *patient, c *check.Checker, status muster.CheckStatu
 func TestChecker_TurnsAfterItsThresholds(t *testing.T) {
 	one := execCheck("a")
 	one.FailAfter, one.PassAfter, one.InitialDelay = 3, 2, 5*time.Second
-	watch(t, check.Options{Checks: []muster.Check{one}}, func(t *testing.T, p *patient, c *check.Checker) {
-		expect(t, p, c, muster.CheckUnknown, 0, 0)
+	watch(t, check.Options{Checks: []model.Check{one}}, func(t *testing.T, p *patient, c *check.Checker) {
+		expect(t, p, c, model.CheckUnknown, 0, 0)
 		if c.Ran() {
 			t.Error("it says that it has run")
 		}
 		time.Sleep(5 * time.Second)
-		expect(t, p, c, muster.CheckUnknown, 1, 0)
+		expect(t, p, c, model.CheckUnknown, 1, 0)
 		time.Sleep(10 * time.Second)
-		expect(t, p, c, muster.CheckOK, 2, 1)
+		expect(t, p, c, model.CheckOK, 2, 1)
 		if !c.Ran() {
 			t.Error("it says that it has not run")
 		}
 		p.code.Store(2)
 		time.Sleep(20 * time.Second)
-		expect(t, p, c, muster.CheckOK, 4, 1)
+		expect(t, p, c, model.CheckOK, 4, 1)
 		if r := c.Results()[0]; r.Output != "run 4" || !r.Since.Before(*r.At) {
 			t.Errorf("%+v", r)
 		}
 		time.Sleep(10 * time.Second)
-		expect(t, p, c, muster.CheckCritical, 5, 2)
+		expect(t, p, c, model.CheckCritical, 5, 2)
 	})
 }
 
@@ -99,18 +99,18 @@ func TestChecker_LetsAServiceStart(t *testing.T) {
 	for name, c := range map[string]struct {
 		started time.Duration // ago
 		ready   time.Duration // from now
-		found   muster.CheckStatus
+		found   model.CheckStatus
 		after   time.Duration
 		changes int64
 	}{
-		"soon":     {0, 500 * time.Millisecond, muster.CheckOK, time.Second, 1},
-		"late":     {0, 15 * time.Second, muster.CheckCritical, 9900 * time.Millisecond, 1},
-		"long ago": {time.Hour, 15 * time.Second, muster.CheckCritical, 0, 1},
+		"soon":     {0, 500 * time.Millisecond, model.CheckOK, time.Second, 1},
+		"late":     {0, 15 * time.Second, model.CheckCritical, 9900 * time.Millisecond, 1},
+		"long ago": {time.Hour, 15 * time.Second, model.CheckCritical, 0, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p, ready := &patient{}, time.Now().Add(c.ready)
-				o := check.Options{Checks: []muster.Check{execCheck("a")}, Started: time.Now().Add(-c.started), Changed: func() { p.changes.Add(1) }}
+				o := check.Options{Checks: []model.Check{execCheck("a")}, Started: time.Now().Add(-c.started), Changed: func() { p.changes.Add(1) }}
 				o.Probe.Exec = func(ctx context.Context, command []string, out io.Writer) (driver.Exit, error) {
 					p.code.Store(2)
 					if time.Now().After(ready) {
@@ -128,7 +128,7 @@ func TestChecker_LetsAServiceStart(t *testing.T) {
 					t.Errorf("after %s it is %+v by %d changes, want %s by %d", c.after, r, p.changes.Load(), c.found, c.changes)
 				}
 				time.Sleep(30 * time.Second)
-				if r := checker.Results()[0]; r.Status != muster.CheckOK {
+				if r := checker.Results()[0]; r.Status != model.CheckOK {
 					t.Errorf("at last it is %+v", r)
 				}
 				cancel()
@@ -144,23 +144,23 @@ func TestChecker_ClockSetBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &patient{}
 		p.code.Store(2)
-		c := check.New(check.Options{Checks: []muster.Check{execCheck("a")}, Started: time.Now().Add(time.Hour).Round(0), Probe: check.Probe{Exec: p.exec}})
+		c := check.New(check.Options{Checks: []model.Check{execCheck("a")}, Started: time.Now().Add(time.Hour).Round(0), Probe: check.Probe{Exec: p.exec}})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if err := c.Run(ctx); err != nil {
 			t.Error(err)
 		}
-		if r := c.Results()[0]; r.Status != muster.CheckCritical {
+		if r := c.Results()[0]; r.Status != model.CheckCritical {
 			t.Errorf("a minute after the clock was set back, a check that fails is %s", r.Status)
 		}
 	})
 }
 
 func TestChecker_OutputMakesNoChange(t *testing.T) {
-	watch(t, check.Options{Checks: []muster.Check{execCheck("a")}}, func(t *testing.T, p *patient, c *check.Checker) {
-		expect(t, p, c, muster.CheckOK, 1, 1)
+	watch(t, check.Options{Checks: []model.Check{execCheck("a")}}, func(t *testing.T, p *patient, c *check.Checker) {
+		expect(t, p, c, model.CheckOK, 1, 1)
 		time.Sleep(time.Hour)
-		expect(t, p, c, muster.CheckOK, 361, 1)
+		expect(t, p, c, model.CheckOK, 361, 1)
 		if r := c.Results()[0]; r.Output != "run 361" {
 			t.Errorf("%+v", r)
 		}
@@ -170,13 +170,13 @@ func TestChecker_OutputMakesNoChange(t *testing.T) {
 func TestChecker_HangingOnesHinderNobody(t *testing.T) {
 	hangs := execCheck("a")
 	hangs.Command, hangs.Timeout = []string{"hangs"}, 3*time.Second
-	watch(t, check.Options{Checks: []muster.Check{hangs, execCheck("b")}}, func(t *testing.T, p *patient, c *check.Checker) {
-		if all := c.Results(); all[0].Status != muster.CheckUnknown || all[1].Status != muster.CheckOK || c.Ran() {
+	watch(t, check.Options{Checks: []model.Check{hangs, execCheck("b")}}, func(t *testing.T, p *patient, c *check.Checker) {
+		if all := c.Results(); all[0].Status != model.CheckUnknown || all[1].Status != model.CheckOK || c.Ran() {
 			t.Errorf("%+v", all)
 		}
 		time.Sleep(3 * time.Second)
 		synctest.Wait()
-		if all := c.Results(); all[0].Status != muster.CheckCritical || !c.Ran() {
+		if all := c.Results(); all[0].Status != model.CheckCritical || !c.Ran() {
 			t.Errorf("%+v", all)
 		}
 	})
@@ -187,7 +187,7 @@ func TestChecker_Slots(t *testing.T) {
 	hangs.Command, hangs.Timeout = []string{"hangs"}, 3*time.Second
 	second := hangs
 	second.Name = "b"
-	watch(t, check.Options{Checks: []muster.Check{hangs, second}, Slots: make(chan struct{}, 1)}, func(t *testing.T, p *patient, c *check.Checker) {
+	watch(t, check.Options{Checks: []model.Check{hangs, second}, Slots: make(chan struct{}, 1)}, func(t *testing.T, p *patient, c *check.Checker) {
 		if p.runs.Load() != 1 {
 			t.Errorf("%d run at a time", p.runs.Load())
 		}
@@ -203,9 +203,9 @@ func TestChecker_GoesOnFromBefore(t *testing.T) {
 	one := execCheck("a")
 	one.FailAfter = 2
 	since := time.Unix(1000, 0)
-	before := []muster.CheckResult{{Name: "a", Status: muster.CheckOK, Since: &since}, {Name: "gone", Status: muster.CheckCritical}}
-	watch(t, check.Options{Checks: []muster.Check{one}, Before: before, Started: time.Now().Add(-time.Hour)}, func(t *testing.T, p *patient, c *check.Checker) {
-		expect(t, p, c, muster.CheckOK, 1, 0)
+	before := []model.CheckResult{{Name: "a", Status: model.CheckOK, Since: &since}, {Name: "gone", Status: model.CheckCritical}}
+	watch(t, check.Options{Checks: []model.Check{one}, Before: before, Started: time.Now().Add(-time.Hour)}, func(t *testing.T, p *patient, c *check.Checker) {
+		expect(t, p, c, model.CheckOK, 1, 0)
 		if r := c.Results()[0]; !r.Since.Equal(since) {
 			t.Errorf("%+v", r)
 		}
@@ -213,9 +213,9 @@ func TestChecker_GoesOnFromBefore(t *testing.T) {
 }
 
 func TestChecker_TTL(t *testing.T) {
-	ttl := muster.Check{Name: "a", Kind: muster.TTLCheck, Interval: 30 * time.Second}
-	watch(t, check.Options{Checks: []muster.Check{ttl, execCheck("b")}}, func(t *testing.T, p *patient, c *check.Checker) {
-		report := func(status muster.CheckStatus) {
+	ttl := model.Check{Name: "a", Kind: model.TTLCheck, Interval: 30 * time.Second}
+	watch(t, check.Options{Checks: []model.Check{ttl, execCheck("b")}}, func(t *testing.T, p *patient, c *check.Checker) {
+		report := func(status model.CheckStatus) {
 			t.Helper()
 			if err := c.Report("a", status, "said\x00"); err != nil {
 				t.Error(err)
@@ -225,23 +225,23 @@ func TestChecker_TTL(t *testing.T) {
 				t.Errorf("%+v, want %s", r, status)
 			}
 		}
-		report(muster.CheckOK)
+		report(model.CheckOK)
 		time.Sleep(29 * time.Second)
-		report(muster.CheckWarning)
+		report(model.CheckWarning)
 		time.Sleep(29 * time.Second)
-		report(muster.CheckOK)
+		report(model.CheckOK)
 		time.Sleep(30 * time.Second)
 		synctest.Wait()
-		if r := c.Results()[0]; r.Status != muster.CheckCritical || r.Output != "no status reported for 30s" {
+		if r := c.Results()[0]; r.Status != model.CheckCritical || r.Output != "no status reported for 30s" {
 			t.Errorf("%+v", r)
 		}
-		report(muster.CheckOK)
-		for name, code := range map[string]muster.Code{"b": muster.NotFound, "nosuch": muster.NotFound} {
-			if err := c.Report(name, muster.CheckOK, ""); muster.CodeOf(err) != code {
+		report(model.CheckOK)
+		for name, code := range map[string]model.Code{"b": model.NotFound, "nosuch": model.NotFound} {
+			if err := c.Report(name, model.CheckOK, ""); model.CodeOf(err) != code {
 				t.Errorf("a report of %s: %v", name, err)
 			}
 		}
-		if err := c.Report("a", "FINE", ""); muster.CodeOf(err) != muster.Invalid {
+		if err := c.Report("a", "FINE", ""); model.CodeOf(err) != model.Invalid {
 			t.Errorf("a report of FINE: %v", err)
 		}
 	})

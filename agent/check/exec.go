@@ -4,12 +4,12 @@ import (
 	"context"
 	"slices"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // exec runs a command. Its exit codes are those of Nagios plugins: 0 is OK, 1 WARNING, 2 CRITICAL, and all others
 // UNKNOWN.
-func (p *Probe) exec(ctx context.Context, c muster.Check) Outcome {
+func (p *Probe) exec(ctx context.Context, c model.Check) Outcome {
 	if p.Exec == nil {
 		return unknown("this node cannot run commands in instances")
 	}
@@ -21,7 +21,7 @@ func (p *Probe) exec(ctx context.Context, c muster.Check) Outcome {
 	case exit.Failure != "" || exit.Signal != 0:
 		return unknown(exit.String() + "\n" + out.String())
 	}
-	statuses := []muster.CheckStatus{muster.CheckOK, muster.CheckWarning, muster.CheckCritical}
+	statuses := []model.CheckStatus{model.CheckOK, model.CheckWarning, model.CheckCritical}
 	if exit.Code >= len(statuses) || exit.Code < 0 {
 		return unknown(exit.String() + "\n" + out.String())
 	}
@@ -29,7 +29,7 @@ func (p *Probe) exec(ctx context.Context, c muster.Check) Outcome {
 }
 
 // healthCheck runs a command as Docker does: every end but exit code 0 is CRITICAL.
-func (p *Probe) healthCheck(ctx context.Context, c muster.Check) Outcome {
+func (p *Probe) healthCheck(ctx context.Context, c model.Check) Outcome {
 	if p.HealthCheck == nil {
 		return unknown("this node cannot run commands in instances")
 	}
@@ -39,18 +39,18 @@ func (p *Probe) healthCheck(ctx context.Context, c muster.Check) Outcome {
 	case err != nil:
 		return unknown(err.Error() + "\n" + out.String())
 	case exit.Code != 0:
-		return Outcome{muster.CheckCritical, exit.String() + "\n" + out.String()}
+		return Outcome{model.CheckCritical, exit.String() + "\n" + out.String()}
 	}
-	return Outcome{muster.CheckOK, out.String()}
+	return Outcome{model.CheckOK, out.String()}
 }
 
-// tail retains the last muster.MaxOutputBytes bytes written to it.
+// tail retains the last model.MaxOutputBytes bytes written to it.
 type tail struct{ kept []byte }
 
 func (t *tail) Write(p []byte) (int, error) {
 	n := len(p)
-	p = p[max(0, n-muster.MaxOutputBytes):]
-	drop := max(0, len(t.kept)+len(p)-muster.MaxOutputBytes)
+	p = p[max(0, n-model.MaxOutputBytes):]
+	drop := max(0, len(t.kept)+len(p)-model.MaxOutputBytes)
 	t.kept = append(slices.Delete(t.kept, 0, drop), p...)
 	return n, nil
 }

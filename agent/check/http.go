@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 )
 
 // http sends one request. It does not follow redirects, because they may lead to other services.
-func (p *Probe) http(ctx context.Context, c muster.Check) Outcome {
+func (p *Probe) http(ctx context.Context, c model.Check) Outcome {
 	scheme := "http"
 	if c.TLS {
 		scheme = "https"
@@ -56,19 +56,19 @@ func (p *Probe) http(ctx context.Context, c muster.Check) Outcome {
 }
 
 // judge compares a response with the expected status and body.
-func judge(c muster.Check, response *http.Response, body string, took time.Duration) Outcome {
-	code, status := response.StatusCode, muster.Printable(response.Status, 100)
+func judge(c model.Check, response *http.Response, body string, took time.Duration) Outcome {
+	code, status := response.StatusCode, model.Printable(response.Status, 100)
 	if to, _, _ := strings.Cut(response.Header.Get("Location"), "?"); to != "" && code/100 == 3 {
-		status += " (redirect to " + muster.Printable(to, 200) + ")" // without the query, which can hold secrets
+		status += " (redirect to " + model.Printable(to, 200) + ")" // without the query, which can hold secrets
 	}
-	output := fmt.Sprintf("%s in %s\n%s", status, took, muster.Printable(body, shownBody))
+	output := fmt.Sprintf("%s in %s\n%s", status, took, model.Printable(body, shownBody))
 	switch {
 	case c.Status != 0 && code != c.Status:
-		return Outcome{muster.CheckCritical, fmt.Sprintf("expected status %d, got %s", c.Status, output)}
+		return Outcome{model.CheckCritical, fmt.Sprintf("expected status %d, got %s", c.Status, output)}
 	case c.Status == 0 && (code < 200 || code > 399):
-		return Outcome{muster.CheckCritical, output}
+		return Outcome{model.CheckCritical, output}
 	case !strings.Contains(body, c.Body):
-		return Outcome{muster.CheckCritical, fmt.Sprintf("the body does not contain %.100q: %s", c.Body, output)}
+		return Outcome{model.CheckCritical, fmt.Sprintf("the body does not contain %.100q: %s", c.Body, output)}
 	}
-	return Outcome{muster.CheckOK, output}
+	return Outcome{model.CheckOK, output}
 }

@@ -6,15 +6,15 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/check"
+	"github.com/muster-cloud/muster/model"
 )
 
 // short writes statuses as letters.
-func short(s muster.CheckStatus) string { return string(s)[:1] }
+func short(s model.CheckStatus) string { return string(s)[:1] }
 
-func long(c rune) muster.CheckStatus {
-	return map[rune]muster.CheckStatus{'O': muster.CheckOK, 'W': muster.CheckWarning, 'C': muster.CheckCritical, 'U': muster.CheckUnknown}[c]
+func long(c rune) model.CheckStatus {
+	return map[rune]model.CheckStatus{'O': model.CheckOK, 'W': model.CheckWarning, 'C': model.CheckCritical, 'U': model.CheckUnknown}[c]
 }
 
 func TestHysteresis(t *testing.T) {
@@ -48,11 +48,11 @@ func TestHysteresis(t *testing.T) {
 
 // TestHysteresis_TurnsOnlyAfterEnough compares it with what was seen, whatever that is.
 func TestHysteresis_TurnsOnlyAfterEnough(t *testing.T) {
-	statuses := []muster.CheckStatus{muster.CheckOK, muster.CheckWarning, muster.CheckCritical, muster.CheckUnknown}
+	statuses := []model.CheckStatus{model.CheckOK, model.CheckWarning, model.CheckCritical, model.CheckUnknown}
 	rapid.Check(t, func(t *rapid.T) {
 		fail, pass := rapid.IntRange(1, 5).Draw(t, "fail"), rapid.IntRange(1, 5).Draw(t, "pass")
 		h := check.Hysteresis{FailAfter: fail, PassAfter: pass}
-		var seen []muster.CheckStatus
+		var seen []model.CheckStatus
 		last := 0 // the run of the last turn
 		for range rapid.IntRange(1, 60).Draw(t, "runs") {
 			before, now := h.Status(), rapid.SampledFrom(statuses).Draw(t, "status")
@@ -60,13 +60,13 @@ func TestHysteresis_TurnsOnlyAfterEnough(t *testing.T) {
 			turned := h.Observe(now)
 			run := 0 // how many in a row, up to now, speak for a turn
 			for i := len(seen) - 1; i >= last; i-- {
-				if seen[i] == before || before != muster.CheckOK && seen[i] != now {
+				if seen[i] == before || before != model.CheckOK && seen[i] != now {
 					break
 				}
 				run++
 			}
 			need := fail
-			if now == muster.CheckOK {
+			if now == model.CheckOK {
 				need = pass
 			}
 			if want := now != before && run >= need; turned != want {

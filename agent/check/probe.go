@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Probe defines how checks reach a service.
@@ -30,36 +30,36 @@ type Probe struct {
 
 // Outcome is the result of one run.
 type Outcome struct {
-	Status muster.CheckStatus
-	Output string // at most muster.MaxOutputBytes of valid UTF-8
+	Status model.CheckStatus
+	Output string // at most model.MaxOutputBytes of valid UTF-8
 }
 
 // Run runs a check up to c.Tries times, until it is OK, and returns the last outcome. The outcome is UNKNOWN for a TTL
 // check, which cannot be run, and when ctx ends.
-func (p *Probe) Run(ctx context.Context, c muster.Check) Outcome {
+func (p *Probe) Run(ctx context.Context, c model.Check) Outcome {
 	c = c.WithDefaults()
 	for try := 1; ; try++ {
 		o := p.try(ctx, c)
-		o.Output = muster.Storable(o.Output, muster.MaxOutputBytes)
-		if o.Status == muster.CheckOK || try >= c.Tries || !sleep(ctx, c.Pause) {
+		o.Output = model.Storable(o.Output, model.MaxOutputBytes)
+		if o.Status == model.CheckOK || try >= c.Tries || !sleep(ctx, c.Pause) {
 			return o
 		}
 	}
 }
 
 // try runs the check once, within its timeout.
-func (p *Probe) try(ctx context.Context, c muster.Check) Outcome {
+func (p *Probe) try(ctx context.Context, c model.Check) Outcome {
 	bounded, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	var o Outcome
 	switch c.Kind {
-	case muster.ExecCheck:
+	case model.ExecCheck:
 		o = p.exec(bounded, c)
-	case muster.HealthCheck:
+	case model.HealthCheck:
 		o = p.healthCheck(bounded, c)
-	case muster.HTTPCheck:
+	case model.HTTPCheck:
 		o = p.http(bounded, c)
-	case muster.TCPCheck:
+	case model.TCPCheck:
 		o = p.tcp(bounded, c)
 	default:
 		return unknown(fmt.Sprintf("this agent does not support checks of the kind %s: upgrade it", c.Kind))
@@ -67,13 +67,13 @@ func (p *Probe) try(ctx context.Context, c muster.Check) Outcome {
 	switch {
 	case ctx.Err() != nil:
 		return unknown("the check was cancelled: the agent or the service is stopping")
-	case bounded.Err() != nil && o.Status != muster.CheckOK:
-		return Outcome{muster.CheckCritical, fmt.Sprintf("timed out after %s\n%s", c.Timeout, o.Output)}
+	case bounded.Err() != nil && o.Status != model.CheckOK:
+		return Outcome{model.CheckCritical, fmt.Sprintf("timed out after %s\n%s", c.Timeout, o.Output)}
 	}
 	return o
 }
 
-func (p *Probe) address(c muster.Check) string {
+func (p *Probe) address(c model.Check) string {
 	host := "127.0.0.1"
 	if p.Addr.IsValid() {
 		host = p.Addr.String()
@@ -94,13 +94,13 @@ func (p *Probe) dial(ctx context.Context, network, address string) (net.Conn, er
 
 // failed returns the outcome for an error: CRITICAL, or UNKNOWN if the instance was not reached.
 func failed(err error) Outcome {
-	if errors.Is(err, driver.ErrNotFound) || muster.CodeOf(err) == muster.Conflict {
+	if errors.Is(err, driver.ErrNotFound) || model.CodeOf(err) == model.Conflict {
 		return unknown(err.Error())
 	}
-	return Outcome{muster.CheckCritical, err.Error()}
+	return Outcome{model.CheckCritical, err.Error()}
 }
 
-func unknown(why string) Outcome { return Outcome{muster.CheckUnknown, why} }
+func unknown(why string) Outcome { return Outcome{model.CheckUnknown, why} }
 
 // sleep waits for d; false: ctx has ended.
 func sleep(ctx context.Context, d time.Duration) bool {

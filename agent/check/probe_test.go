@@ -15,9 +15,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/check"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 func serve(t *testing.T, server *httptest.Server) check.Probe {
@@ -63,30 +63,30 @@ func TestProbe_HTTP(t *testing.T) {
 	tls := serve(t, secured)
 	for name, c := range map[string]struct {
 		probe  check.Probe
-		check  muster.Check
-		status muster.CheckStatus
+		check  model.Check
+		status model.CheckStatus
 		output string
 	}{
-		"well":                    {plain, muster.Check{}, muster.CheckOK, "200 OK in "},
-		"with its text":           {plain, muster.Check{Body: "is well"}, muster.CheckOK, "all is well �"},
-		"without its text":        {plain, muster.Check{Body: "is bad"}, muster.CheckCritical, `the body does not contain "is bad": 200 OK`},
-		"bad":                     {plain, muster.Check{Path: "/bad"}, muster.CheckCritical, "500 Internal Server Error in "},
-		"bad as expected":         {plain, muster.Check{Path: "/bad", Status: 500}, muster.CheckOK, "500 "},
-		"well where bad expected": {plain, muster.Check{Status: 500}, muster.CheckCritical, "status 500, got 200 OK"},
-		"moved, and not followed": {plain, muster.Check{Path: "/moved"}, muster.CheckOK, "302 Found (redirect to /bad)"},
-		"hanging":                 {plain, muster.Check{Path: "/hangs", Timeout: 100 * time.Millisecond}, muster.CheckCritical, "timed out after 100ms"},
-		"cut":                     {plain, muster.Check{Path: "/cut"}, muster.CheckCritical, "200 OK, but its body cannot be read: unexpected EOF"},
-		"endless":                 {plain, muster.Check{Path: "/endless"}, muster.CheckOK, "200 OK in "},
-		"by TLS":                  {tls, muster.Check{TLS: true, SkipVerify: true}, muster.CheckOK, "200 OK in "},
-		"by TLS, verified":        {tls, muster.Check{TLS: true}, muster.CheckCritical, "certificate"},
-		"TLS where none is":       {plain, muster.Check{TLS: true, SkipVerify: true}, muster.CheckCritical, "does not look like a TLS handshake"},
-		"none where TLS is":       {tls, muster.Check{}, muster.CheckCritical, "400 Bad Request"},
-		"nobody there":            {plain, muster.Check{Port: 1}, muster.CheckCritical, "connection refused"},
+		"well":                    {plain, model.Check{}, model.CheckOK, "200 OK in "},
+		"with its text":           {plain, model.Check{Body: "is well"}, model.CheckOK, "all is well �"},
+		"without its text":        {plain, model.Check{Body: "is bad"}, model.CheckCritical, `the body does not contain "is bad": 200 OK`},
+		"bad":                     {plain, model.Check{Path: "/bad"}, model.CheckCritical, "500 Internal Server Error in "},
+		"bad as expected":         {plain, model.Check{Path: "/bad", Status: 500}, model.CheckOK, "500 "},
+		"well where bad expected": {plain, model.Check{Status: 500}, model.CheckCritical, "status 500, got 200 OK"},
+		"moved, and not followed": {plain, model.Check{Path: "/moved"}, model.CheckOK, "302 Found (redirect to /bad)"},
+		"hanging":                 {plain, model.Check{Path: "/hangs", Timeout: 100 * time.Millisecond}, model.CheckCritical, "timed out after 100ms"},
+		"cut":                     {plain, model.Check{Path: "/cut"}, model.CheckCritical, "200 OK, but its body cannot be read: unexpected EOF"},
+		"endless":                 {plain, model.Check{Path: "/endless"}, model.CheckOK, "200 OK in "},
+		"by TLS":                  {tls, model.Check{TLS: true, SkipVerify: true}, model.CheckOK, "200 OK in "},
+		"by TLS, verified":        {tls, model.Check{TLS: true}, model.CheckCritical, "certificate"},
+		"TLS where none is":       {plain, model.Check{TLS: true, SkipVerify: true}, model.CheckCritical, "does not look like a TLS handshake"},
+		"none where TLS is":       {tls, model.Check{}, model.CheckCritical, "400 Bad Request"},
+		"nobody there":            {plain, model.Check{Port: 1}, model.CheckCritical, "connection refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c.check.Kind = muster.HTTPCheck
+			c.check.Kind = model.HTTPCheck
 			o := c.probe.Run(t.Context(), c.check)
-			if o.Status != c.status || !strings.Contains(o.Output, c.output) || !utf8.ValidString(o.Output) || len(o.Output) > muster.MaxOutputBytes {
+			if o.Status != c.status || !strings.Contains(o.Output, c.output) || !utf8.ValidString(o.Output) || len(o.Output) > model.MaxOutputBytes {
 				t.Errorf("%s with %q, want %s with %q", o.Status, o.Output, c.status, c.output)
 			}
 		})
@@ -106,7 +106,7 @@ func TestProbe_TCP(t *testing.T) {
 	}
 	stopped := there
 	stopped.Dial = func(context.Context, string, string) (net.Conn, error) {
-		return nil, muster.Errorf(muster.Conflict, "the instance does not run")
+		return nil, model.Errorf(model.Conflict, "the instance does not run")
 	}
 	deaf := there
 	deaf.Dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -116,16 +116,16 @@ func TestProbe_TCP(t *testing.T) {
 	for name, c := range map[string]struct {
 		probe  check.Probe
 		port   int
-		status muster.CheckStatus
+		status model.CheckStatus
 		output string
 	}{
-		"somebody listens":  {there, 0, muster.CheckOK, "connected to 127.0.0.1:"},
-		"nobody listens":    {there, 1, muster.CheckCritical, "connection refused"},
-		"nobody could look": {nowhere, 0, muster.CheckUnknown, "no such machine: k-i-1-1"},
-		"a stopped one":     {stopped, 0, muster.CheckUnknown, "the instance does not run"},
-		"no answer":         {deaf, 0, muster.CheckCritical, "timed out after 50ms"},
+		"somebody listens":  {there, 0, model.CheckOK, "connected to 127.0.0.1:"},
+		"nobody listens":    {there, 1, model.CheckCritical, "connection refused"},
+		"nobody could look": {nowhere, 0, model.CheckUnknown, "no such machine: k-i-1-1"},
+		"a stopped one":     {stopped, 0, model.CheckUnknown, "the instance does not run"},
+		"no answer":         {deaf, 0, model.CheckCritical, "timed out after 50ms"},
 	} {
-		o := c.probe.Run(t.Context(), muster.Check{Kind: muster.TCPCheck, Port: c.port, Timeout: 50 * time.Millisecond})
+		o := c.probe.Run(t.Context(), model.Check{Kind: model.TCPCheck, Port: c.port, Timeout: 50 * time.Millisecond})
 		if o.Status != c.status || !strings.Contains(o.Output, c.output) {
 			t.Errorf("%s: %s with %q, want %s with %q", name, o.Status, o.Output, c.status, c.output)
 		}
@@ -148,23 +148,23 @@ func TestProbe_Exec(t *testing.T) {
 	long := strings.Repeat("é", 5000) + " " + strings.Repeat("x", 5000) + " the end"
 	for name, c := range map[string]struct {
 		probe  check.Probe
-		status muster.CheckStatus
+		status model.CheckStatus
 		output string
 	}{
-		"0":              {command(driver.Exit{}, "fine", nil), muster.CheckOK, "fine"},
-		"1":              {command(driver.Exit{Code: 1}, "slow", nil), muster.CheckWarning, "slow"},
-		"2":              {command(driver.Exit{Code: 2}, "down", nil), muster.CheckCritical, "down"},
-		"3":              {command(driver.Exit{Code: 3}, "what?", nil), muster.CheckUnknown, "exited with status 3\nwhat?"},
-		"127":            {command(driver.Exit{Code: 127}, "sh: x: not found", nil), muster.CheckUnknown, "exited with status 127\nsh: x: not found"},
-		"a signal":       {command(driver.Exit{Code: 137, Signal: 9}, "", nil), muster.CheckUnknown, "killed by signal 9 (SIGKILL)\n"},
-		"no such":        {command(driver.Exit{Failure: "there is no program"}, "", nil), muster.CheckUnknown, "could not start: there is no program\n"},
-		"no machine":     {command(driver.Exit{}, "", driver.ErrNotFound), muster.CheckUnknown, "no such machine\n"},
-		"no way":         {check.Probe{}, muster.CheckUnknown, "this node cannot run commands in instances"},
-		"much":           {command(driver.Exit{}, long, nil), muster.CheckOK, strings.Repeat("x", muster.MaxOutputBytes-8) + " the end"},
-		"bytes":          {command(driver.Exit{}, "a\x00b\xffc", nil), muster.CheckOK, "a�b�c"},
-		"half of a rune": {command(driver.Exit{}, strings.Repeat("é", 5000), nil), muster.CheckOK, strings.Repeat("é", muster.MaxOutputBytes/2)},
+		"0":              {command(driver.Exit{}, "fine", nil), model.CheckOK, "fine"},
+		"1":              {command(driver.Exit{Code: 1}, "slow", nil), model.CheckWarning, "slow"},
+		"2":              {command(driver.Exit{Code: 2}, "down", nil), model.CheckCritical, "down"},
+		"3":              {command(driver.Exit{Code: 3}, "what?", nil), model.CheckUnknown, "exited with status 3\nwhat?"},
+		"127":            {command(driver.Exit{Code: 127}, "sh: x: not found", nil), model.CheckUnknown, "exited with status 127\nsh: x: not found"},
+		"a signal":       {command(driver.Exit{Code: 137, Signal: 9}, "", nil), model.CheckUnknown, "killed by signal 9 (SIGKILL)\n"},
+		"no such":        {command(driver.Exit{Failure: "there is no program"}, "", nil), model.CheckUnknown, "could not start: there is no program\n"},
+		"no machine":     {command(driver.Exit{}, "", driver.ErrNotFound), model.CheckUnknown, "no such machine\n"},
+		"no way":         {check.Probe{}, model.CheckUnknown, "this node cannot run commands in instances"},
+		"much":           {command(driver.Exit{}, long, nil), model.CheckOK, strings.Repeat("x", model.MaxOutputBytes-8) + " the end"},
+		"bytes":          {command(driver.Exit{}, "a\x00b\xffc", nil), model.CheckOK, "a�b�c"},
+		"half of a rune": {command(driver.Exit{}, strings.Repeat("é", 5000), nil), model.CheckOK, strings.Repeat("é", model.MaxOutputBytes/2)},
 	} {
-		o := c.probe.Run(t.Context(), muster.Check{Kind: muster.ExecCheck, Command: []string{"x"}})
+		o := c.probe.Run(t.Context(), model.Check{Kind: model.ExecCheck, Command: []string{"x"}})
 		if o.Status != c.status || o.Output != c.output {
 			t.Errorf("%s: %s with %.80q, want %s with %.80q", name, o.Status, o.Output, c.status, c.output)
 		}
@@ -181,9 +181,9 @@ func TestProbe_Tries(t *testing.T) {
 	}}
 	for _, c := range []struct {
 		tries, calls int
-		status       muster.CheckStatus
-	}{{1, 1, muster.CheckCritical}, {2, 3, muster.CheckCritical}, {5, 4, muster.CheckOK}} {
-		o := probe.Run(t.Context(), muster.Check{Kind: muster.ExecCheck, Command: []string{"x"}, Tries: c.tries, Pause: time.Millisecond})
+		status       model.CheckStatus
+	}{{1, 1, model.CheckCritical}, {2, 3, model.CheckCritical}, {5, 4, model.CheckOK}} {
+		o := probe.Run(t.Context(), model.Check{Kind: model.ExecCheck, Command: []string{"x"}, Tries: c.tries, Pause: time.Millisecond})
 		if o.Status != c.status || calls != c.calls {
 			t.Errorf("with %d tries: %s after %d calls in all, want %s after %d", c.tries, o.Status, calls, c.status, c.calls)
 		}
@@ -193,10 +193,10 @@ func TestProbe_Tries(t *testing.T) {
 		cancel()
 		return driver.Exit{}, ctx.Err()
 	}
-	if o := probe.Run(ctx, muster.Check{Kind: muster.ExecCheck, Command: []string{"x"}, Tries: 9}); o.Status != muster.CheckUnknown || !errors.Is(ctx.Err(), context.Canceled) {
+	if o := probe.Run(ctx, model.Check{Kind: model.ExecCheck, Command: []string{"x"}, Tries: 9}); o.Status != model.CheckUnknown || !errors.Is(ctx.Err(), context.Canceled) {
 		t.Errorf("given up: %+v", o)
 	}
-	if o := probe.Run(t.Context(), muster.Check{Kind: muster.TTLCheck}); o.Status != muster.CheckUnknown {
+	if o := probe.Run(t.Context(), model.Check{Kind: model.TTLCheck}); o.Status != model.CheckUnknown {
 		t.Errorf("a TTL check was run: %+v", o)
 	}
 }

@@ -3,7 +3,7 @@ package check
 import (
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -21,11 +21,11 @@ type stuckCounter struct {
 }
 
 // observe records a result and the status that the check has after it. It reports whether the check is stuck.
-func (c *stuckCounter) observe(result, status muster.CheckStatus, now time.Time) bool {
-	if result == muster.CheckOK {
+func (c *stuckCounter) observe(result, status model.CheckStatus, now time.Time) bool {
+	if result == model.CheckOK {
 		c.starting = time.Time{}
 	}
-	if result != muster.CheckCritical || status != muster.CheckCritical {
+	if result != model.CheckCritical || status != model.CheckCritical {
 		c.runs = 0
 		return false
 	}

@@ -4,17 +4,17 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // tcp opens a connection and closes it.
-func (p *Probe) tcp(ctx context.Context, c muster.Check) Outcome {
+func (p *Probe) tcp(ctx context.Context, c model.Check) Outcome {
 	began := time.Now()
 	conn, err := p.dial(ctx, "tcp", p.address(c))
 	if err != nil {
 		return failed(err)
 	}
 	defer conn.Close()
-	return Outcome{muster.CheckOK, "connected to " + p.address(c) +
+	return Outcome{model.CheckOK, "connected to " + p.address(c) +
 		" in " + time.Since(began).Round(time.Microsecond).String()}
 }

@@ -10,10 +10,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 // running counts the processes that run.
@@ -36,13 +36,13 @@ func TestManager_RemovesBeforeItSaysNothing(t *testing.T) {
 		n := newNode(t)
 		defer func() { n.stop(); n.host.Close() }()
 		n.want(true, service())
-		n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+		n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 		n.stop()
 		n.start()
 		gone := service()
-		gone.Desired = muster.WantTerminated
+		gone.Desired = model.WantTerminated
 		n.want(true, gone)
-		if r := n.said(); r.Status != muster.ServiceRemoving || len(n.host.Processes()) != 1 {
+		if r := n.said(); r.Status != model.ServiceRemoving || len(n.host.Processes()) != 1 {
 			t.Errorf("with %v there, it is said: %+v", n.host.Processes(), r)
 		}
 		if r := n.settled(5 * time.Second); r.ID != "" || len(n.host.Processes()) != 0 {
@@ -57,7 +57,7 @@ func TestManager_LooksAfterNothingThatIsGone(t *testing.T) {
 		"left out":                func(n *node) { n.manager.Want(nil) },
 		"in a machine that ended": func(n *node) { n.want(false, service()) },
 		"in a machine of a restart": func(n *node) {
-			n.manager.Want([]deploy.Machine{{Name: "c1-i-1-2", Addr: "10.213.0.2", Services: []*muster.ServiceAssignment{service()}}})
+			n.manager.Want([]deploy.Machine{{Name: "c1-i-1-2", Addr: "10.213.0.2", Services: []*model.ServiceAssignment{service()}}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -65,7 +65,7 @@ func TestManager_LooksAfterNothingThatIsGone(t *testing.T) {
 				n := newNode(t)
 				defer func() { n.stop(); n.host.Close() }()
 				n.want(true, service())
-				n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+				n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 				end(n)
 				n.settled(time.Second)
 				if err := n.driver.Remove(t.Context(), machine); err != nil {
@@ -88,14 +88,14 @@ func TestManager_KnowsAnnouncedOnes(t *testing.T) {
 		defer func() { n.stop(); n.host.Close() }()
 		s := service()
 		s.Announced, s.Command = true, nil
-		s.Checks = []muster.Check{muster.Check{Name: "plugin", Kind: muster.ExecCheck, Command: []string{"plugin"}, PassAfter: 2}.WithDefaults()}
+		s.Checks = []model.Check{model.Check{Name: "plugin", Kind: model.ExecCheck, Command: []string{"plugin"}, PassAfter: 2}.WithDefaults()}
 		n.host.Program("plugin", func(*drivertest.Process) int { return 0 })
 		for range 2 {
 			n.want(true, s)
 			if r := n.settled(time.Second); r.ID != "" {
 				t.Errorf("before it is known, it is said: %+v", r)
 			}
-			n.wantSaid(10*time.Second, muster.ServiceRunning, muster.HealthOK)
+			n.wantSaid(10*time.Second, model.ServiceRunning, model.HealthOK)
 			n.stop()
 			n.start()
 		}
@@ -108,7 +108,7 @@ func TestManager_DoesNothingTwice(t *testing.T) {
 		n := newNode(t)
 		defer func() { n.stop(); n.host.Close() }()
 		n.want(true, service())
-		n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+		n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 		before := n.listed.Load()
 		for range 360 {
 			n.want(true, service())
@@ -124,12 +124,12 @@ func TestManager_DoesNothingTwice(t *testing.T) {
 func TestManager_ChecksRunAsTheService(t *testing.T) {
 	const files = "/opt/muster/svc-1:/opt/muster/svc-1/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 	for name, c := range map[string]struct {
-		env  muster.Map
+		env  model.Map
 		want map[string]string
 	}{
-		"as it is":         {muster.Map{"SECRET": "x"}, map[string]string{"PATH": files, "PORT": "80"}},
-		"as it says":       {muster.Map{"SECRET": "x", "PATH": "/mine", "PORT": "81"}, map[string]string{"PATH": "/mine", "PORT": "81"}},
-		"as it does not":   {muster.Map{"PATH": "", "PORT": ""}, map[string]string{"PATH": files, "PORT": "80"}},
+		"as it is":         {model.Map{"SECRET": "x"}, map[string]string{"PATH": files, "PORT": "80"}},
+		"as it says":       {model.Map{"SECRET": "x", "PATH": "/mine", "PORT": "81"}, map[string]string{"PATH": "/mine", "PORT": "81"}},
+		"as it does not":   {model.Map{"PATH": "", "PORT": ""}, map[string]string{"PATH": files, "PORT": "80"}},
 		"with nothing set": {nil, map[string]string{"PATH": files, "PORT": "80"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -149,7 +149,7 @@ func TestManager_ChecksRunAsTheService(t *testing.T) {
 				s := serviceOf(c.env)
 				s.DeployURL = "file://" + allowed + "/app"
 				n.want(true, s)
-				n.wantSaid(2*time.Second, muster.ServiceRunning, muster.HealthOK)
+				n.wantSaid(2*time.Second, model.ServiceRunning, model.HealthOK)
 				if diff := cmp.Diff(c.want, plugin); diff != "" {
 					t.Errorf("the check has another environment (-want +got):\n%s", diff)
 				}
@@ -163,10 +163,10 @@ func TestManager_ChecksRunAsTheService(t *testing.T) {
 	}
 }
 
-func serviceOf(env muster.Map) *muster.ServiceAssignment {
+func serviceOf(env model.Map) *model.ServiceAssignment {
 	s := service()
 	s.Env = env
-	s.Checks = []muster.Check{muster.Check{Name: "plugin", Kind: muster.ExecCheck, Command: []string{"plugin"}}.WithDefaults()}
+	s.Checks = []model.Check{model.Check{Name: "plugin", Kind: model.ExecCheck, Command: []string{"plugin"}}.WithDefaults()}
 	return s
 }
 
@@ -176,9 +176,9 @@ func TestManager_PublishesBeforeAllIsFetched(t *testing.T) {
 		n := newNode(t)
 		defer func() { n.stop(); n.host.Close() }()
 		s := service()
-		s.Publish = &muster.Published{Port: 30000, Protocol: muster.TCP}
+		s.Publish = &model.Published{Port: 30000, Protocol: model.TCP}
 		n.want(true, s)
-		n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+		n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 		n.stop()
 		n.fetch.Transport = never{}
 		n.start()
@@ -187,7 +187,7 @@ func TestManager_PublishesBeforeAllIsFetched(t *testing.T) {
 		n.want(true, s, &slow)
 		n.settled(time.Second)
 		reports := n.manager.Reports(machine)
-		if len(reports) != 2 || reports[0].Status != muster.ServiceRunning || reports[1].Status != muster.ServiceDeploying {
+		if len(reports) != 2 || reports[0].Status != model.ServiceRunning || reports[1].Status != model.ServiceDeploying {
 			t.Errorf("after a second it is said: %+v", reports)
 		}
 	})
@@ -208,17 +208,17 @@ func TestManager_WaitsForWhatTakesSeveralRuns(t *testing.T) {
 		n := newNode(t)
 		defer func() { n.stop(); n.host.Close() }()
 		s := service()
-		s.Checks = []muster.Check{muster.Check{Name: "plugin", Kind: muster.ExecCheck, Command: []string{"plugin"}, PassAfter: 6}.WithDefaults()}
+		s.Checks = []model.Check{model.Check{Name: "plugin", Kind: model.ExecCheck, Command: []string{"plugin"}, PassAfter: 6}.WithDefaults()}
 		n.host.Program("plugin", func(*drivertest.Process) int { return 0 })
 		n.want(true, s)
-		n.wantSaid(61*time.Second, muster.ServiceRunning, muster.HealthOK)
+		n.wantSaid(61*time.Second, model.ServiceRunning, model.HealthOK)
 		n.stop()
 		n.start()
 		n.want(true, s)
 		if r := n.settled(45 * time.Second); r.ID != "" {
 			t.Errorf("before it is known, it is said: %+v", r)
 		}
-		n.wantSaid(10*time.Second, muster.ServiceRunning, muster.HealthOK)
+		n.wantSaid(10*time.Second, model.ServiceRunning, model.HealthOK)
 	})
 }
 
@@ -228,9 +228,9 @@ func TestManager_KnowsWhatHasEnded(t *testing.T) {
 		n := newNode(t)
 		defer func() { n.stop(); n.host.Close() }()
 		s := service()
-		s.Restart.When = muster.RestartNever
+		s.Restart.When = model.RestartNever
 		n.want(true, s)
-		n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+		n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 		n.stop()
 		if err := n.host.ExitProcess(driver.ProcessRef{Machine: machine, Name: "svc-1"}, 3); err != nil {
 			t.Fatal(err)
@@ -238,21 +238,21 @@ func TestManager_KnowsWhatHasEnded(t *testing.T) {
 		n.start()
 		s.DeployURL = "file:///nowhere"
 		n.want(true, s)
-		if r := n.wantSaid(time.Second, muster.ServiceFailed, muster.HealthBad); r.ExitCode == nil || *r.ExitCode != 3 {
+		if r := n.wantSaid(time.Second, model.ServiceFailed, model.HealthBad); r.ExitCode == nil || *r.ExitCode != 3 {
 			t.Errorf("it is said: %+v", r)
 		}
 	})
 }
 
 func TestManager_DrainsBeforeItEnds(t *testing.T) {
-	published := &muster.Published{Port: 30000, Protocol: muster.TCP}
+	published := &model.Published{Port: 30000, Protocol: model.TCP}
 	for name, c := range map[string]struct {
-		order func(*muster.ServiceAssignment)
-		after muster.ServiceStatus // empty: nothing is said of it any more
+		order func(*model.ServiceAssignment)
+		after model.ServiceStatus // empty: nothing is said of it any more
 	}{
-		"started anew": {func(s *muster.ServiceAssignment) { s.Generation = 2 }, muster.ServiceRunning},
-		"stopped":      {func(s *muster.ServiceAssignment) { s.Desired = muster.WantStopped }, muster.ServiceStopped},
-		"removed":      {func(s *muster.ServiceAssignment) { s.Desired = muster.WantTerminated }, ""},
+		"started anew": {func(s *model.ServiceAssignment) { s.Generation = 2 }, model.ServiceRunning},
+		"stopped":      {func(s *model.ServiceAssignment) { s.Desired = model.WantStopped }, model.ServiceStopped},
+		"removed":      {func(s *model.ServiceAssignment) { s.Desired = model.WantTerminated }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -261,7 +261,7 @@ func TestManager_DrainsBeforeItEnds(t *testing.T) {
 				s := service()
 				s.Publish = published
 				n.want(true, s)
-				first := *n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK).PID
+				first := *n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK).PID
 				ordered := *s
 				ordered.Drain = 5 * time.Second
 				c.order(&ordered)
@@ -273,7 +273,7 @@ func TestManager_DrainsBeforeItEnds(t *testing.T) {
 				left := ordered
 				left.Drain = 3 * time.Second
 				n.want(true, &left)
-				if r := n.settled(2 * time.Second); r.Status != muster.ServiceStopping && r.Status != muster.ServiceRemoving {
+				if r := n.settled(2 * time.Second); r.Status != model.ServiceStopping && r.Status != model.ServiceRemoving {
 					t.Errorf("while it drains it is said: %+v", r)
 				}
 				n.serves(first)
@@ -281,7 +281,7 @@ func TestManager_DrainsBeforeItEnds(t *testing.T) {
 				if r.Status != c.after || r.PID != nil && *r.PID == first {
 					t.Errorf("drained, it is said: %+v, want %s", r, c.after)
 				}
-				if last := n.ports.last(); len(last) == 1 != (c.after == muster.ServiceRunning) {
+				if last := n.ports.last(); len(last) == 1 != (c.after == model.ServiceRunning) {
 					t.Errorf("drained, %v is published", last)
 				}
 			})
@@ -309,18 +309,18 @@ func TestManager_DrainsNothingThatIsDown(t *testing.T) {
 		n := newNode(t)
 		defer func() { n.stop(); n.host.Close() }()
 		s := service()
-		s.Restart.When = muster.RestartNever
+		s.Restart.When = model.RestartNever
 		n.want(true, s)
-		n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+		n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 		if err := n.host.ExitProcess(driver.ProcessRef{Machine: machine, Name: "svc-1"}, 3); err != nil {
 			t.Fatal(err)
 		}
-		n.wantSaid(time.Second, muster.ServiceFailed, muster.HealthBad)
+		n.wantSaid(time.Second, model.ServiceFailed, model.HealthBad)
 		again := *s
 		again.Generation, again.Drain = 2, time.Minute
 		n.want(true, &again)
-		n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+		n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 		n.want(true, &again) // told of once more, as by a beat
-		n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+		n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 	})
 }

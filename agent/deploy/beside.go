@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // ErrNotRun means that a command has not run to its end, because its instance could not be entered.
@@ -15,7 +15,7 @@ var ErrNotRun = errors.New("it could not be run")
 
 // RunBeside runs a command in the instance of a service, with the service's user, directory and environment. If it
 // fails, the error has the end of its output, without the values of variables.
-func (m *Manager) RunBeside(ctx context.Context, id muster.ServiceID, command []string) error {
+func (m *Manager) RunBeside(ctx context.Context, id model.ServiceID, command []string) error {
 	runner, ok := m.o.Driver.(driver.Exec)
 	if !ok {
 		return errors.New("this node cannot run commands in instances")
@@ -49,7 +49,7 @@ func (m *Manager) RunBeside(ctx context.Context, id muster.ServiceID, command []
 			text = strings.ReplaceAll(text, value, "$"+name)
 		}
 	}
-	return errors.New(strings.TrimSuffix(exit.String()+": "+strings.TrimSpace(muster.Storable(text, 300)), ": "))
+	return errors.New(strings.TrimSuffix(exit.String()+": "+strings.TrimSpace(model.Storable(text, 300)), ": "))
 }
 
 // lastBytes retains the last 64 KiB that were written to it.

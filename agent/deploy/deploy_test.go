@@ -13,11 +13,11 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -54,7 +54,7 @@ type ports struct {
 	sets [][]deploy.Port
 }
 
-func (p *ports) Publish(_ context.Context, set []deploy.Port) (map[muster.ServiceID]error, error) {
+func (p *ports) Publish(_ context.Context, set []deploy.Port) (map[model.ServiceID]error, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.sets = append(p.sets, set)
@@ -105,35 +105,35 @@ func (n *node) start() {
 	n.stop = func() { cancel(); <-done }
 }
 
-func service() *muster.ServiceAssignment {
-	return &muster.ServiceAssignment{
-		ID: "svc-1", Generation: 1, Name: "web", Desired: muster.WantRunning, Command: []string{"httpd"}, Port: 80,
-		Restart: muster.RestartPolicy{}.WithDefaults(),
+func service() *model.ServiceAssignment {
+	return &model.ServiceAssignment{
+		ID: "svc-1", Generation: 1, Name: "web", Desired: model.WantRunning, Command: []string{"httpd"}, Port: 80,
+		Restart: model.RestartPolicy{}.WithDefaults(),
 	}
 }
 
-func (n *node) want(running bool, services ...*muster.ServiceAssignment) {
+func (n *node) want(running bool, services ...*model.ServiceAssignment) {
 	n.manager.Want([]deploy.Machine{{Name: machine, Addr: "10.213.0.2", Running: running, Services: services, Told: time.Now()}})
 }
 
 // said is what the manager says of the service; the zero report when it says nothing.
-func (n *node) said() muster.ServiceReportInput {
+func (n *node) said() model.ServiceReportInput {
 	reports := n.manager.Reports(machine)
 	if len(reports) == 0 {
-		return muster.ServiceReportInput{}
+		return model.ServiceReportInput{}
 	}
 	return reports[0]
 }
 
 // settled waits a while, in virtual time, and returns what is said then.
-func (n *node) settled(after time.Duration) muster.ServiceReportInput {
+func (n *node) settled(after time.Duration) model.ServiceReportInput {
 	n.t.Helper()
 	time.Sleep(after)
 	synctest.Wait()
 	return n.said()
 }
 
-func (n *node) wantSaid(after time.Duration, status muster.ServiceStatus, health muster.ServiceHealth) muster.ServiceReportInput {
+func (n *node) wantSaid(after time.Duration, status model.ServiceStatus, health model.ServiceHealth) model.ServiceReportInput {
 	n.t.Helper()
 	r := n.settled(after)
 	if r.Status != status || r.Health != health {
@@ -143,7 +143,7 @@ func (n *node) wantSaid(after time.Duration, status muster.ServiceStatus, health
 }
 
 // until waits, in real time, until what is said of the service in a machine is as wanted.
-func (n *node) until(machine string, ok func(muster.ServiceReportInput) bool) (r muster.ServiceReportInput) {
+func (n *node) until(machine string, ok func(model.ServiceReportInput) bool) (r model.ServiceReportInput) {
 	n.t.Helper()
 	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		for _, r = range n.manager.Reports(machine) {
@@ -161,9 +161,9 @@ func TestManager_KeepsStopsAndRemoves(t *testing.T) {
 		n := newNode(t)
 		defer func() { n.stop(); n.host.Close() }()
 		s := service()
-		s.Publish = &muster.Published{Port: 30000, Protocol: muster.TCP}
+		s.Publish = &model.Published{Port: 30000, Protocol: model.TCP}
 		n.want(true, s)
-		r := n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+		r := n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 		if r.PID == nil || r.ID != "svc-1" || r.Generation != 1 {
 			t.Errorf("it is said: %+v", r)
 		}
@@ -176,7 +176,7 @@ func TestManager_KeepsStopsAndRemoves(t *testing.T) {
 		before := len(n.ports.published())
 		n.start()
 		n.want(true, s)
-		if r = n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK); *r.PID != pid {
+		if r = n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK); *r.PID != pid {
 			t.Errorf("a new agent has it at %d, it was at %d", *r.PID, pid)
 		}
 		for _, set := range n.ports.published()[before:] {
@@ -186,11 +186,11 @@ func TestManager_KeepsStopsAndRemoves(t *testing.T) {
 		}
 
 		stopped := service()
-		stopped.Desired = muster.WantStopped
+		stopped.Desired = model.WantStopped
 		n.want(true, stopped)
-		n.wantSaid(time.Second, muster.ServiceStopped, muster.HealthUnknown)
+		n.wantSaid(time.Second, model.ServiceStopped, model.HealthUnknown)
 		gone := service()
-		gone.Desired = muster.WantTerminated
+		gone.Desired = model.WantTerminated
 		n.want(true, gone)
 		if r := n.settled(3 * time.Second); r.ID != "" || len(n.host.Processes()) != 0 {
 			t.Errorf("removed, it is said: %+v, and %v are there", r, n.host.Processes())
@@ -203,12 +203,12 @@ func TestManager_StartsAgainWhatDied(t *testing.T) {
 		n := newNode(t)
 		defer func() { n.stop(); n.host.Close() }()
 		n.want(true, service())
-		first := n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+		first := n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 		if err := n.host.ExitProcess(driver.ProcessRef{Machine: machine, Name: "svc-1"}, 3); err != nil {
 			t.Fatal(err)
 		}
-		n.wantSaid(time.Second/10, muster.ServiceRestarting, muster.HealthBad)
-		r := n.wantSaid(5*time.Second, muster.ServiceRunning, muster.HealthOK)
+		n.wantSaid(time.Second/10, model.ServiceRestarting, model.HealthBad)
+		r := n.wantSaid(5*time.Second, model.ServiceRunning, model.HealthOK)
 		if r.Restarts != 1 || *r.PID == *first.PID {
 			t.Errorf("it is said: %+v", r)
 		}
@@ -220,11 +220,11 @@ func TestManager_FollowsItsMachine(t *testing.T) {
 		n := newNode(t)
 		defer func() { n.stop(); n.host.Close() }()
 		n.want(true, service())
-		n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+		n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 		n.want(false, service())
-		n.wantSaid(time.Second, muster.ServicePending, muster.HealthBad)
+		n.wantSaid(time.Second, model.ServicePending, model.HealthBad)
 		n.want(true, service())
-		n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+		n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 		ended := service()
 		ended.Ended = true
 		n.stop()
@@ -241,13 +241,13 @@ func TestManager_ChecksTellNothingBeforeTheyRan(t *testing.T) {
 		n := newNode(t)
 		defer func() { n.stop(); n.host.Close() }()
 		s := service()
-		s.Checks = []muster.Check{muster.Check{Name: "beat", Kind: muster.TTLCheck, Interval: 10 * time.Second}.WithDefaults()}
+		s.Checks = []model.Check{model.Check{Name: "beat", Kind: model.TTLCheck, Interval: 10 * time.Second}.WithDefaults()}
 		n.want(true, s)
-		n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthUnknown)
-		if err := n.manager.ReportCheck(muster.CheckRequest{Service: "svc-1", Check: "beat", Status: muster.CheckOK, Output: "fine"}); err != nil {
+		n.wantSaid(time.Second, model.ServiceRunning, model.HealthUnknown)
+		if err := n.manager.ReportCheck(model.CheckRequest{Service: "svc-1", Check: "beat", Status: model.CheckOK, Output: "fine"}); err != nil {
 			t.Fatal(err)
 		}
-		r := n.wantSaid(time.Second, muster.ServiceRunning, muster.HealthOK)
+		r := n.wantSaid(time.Second, model.ServiceRunning, model.HealthOK)
 		if len(r.Checks) != 1 || r.Checks[0].Output != "fine" {
 			t.Errorf("its checks: %+v", r.Checks)
 		}
@@ -257,7 +257,7 @@ func TestManager_ChecksTellNothingBeforeTheyRan(t *testing.T) {
 		if r := n.settled(time.Second); r.ID != "" {
 			t.Errorf("a new agent says %+v before the check has run", r)
 		}
-		n.wantSaid(12*time.Second, muster.ServiceRunning, muster.HealthBad) // nothing was reported
+		n.wantSaid(12*time.Second, model.ServiceRunning, model.HealthBad) // nothing was reported
 	})
 }
 
@@ -268,26 +268,26 @@ func TestManager_DeploysFiles(t *testing.T) {
 	defer server.Close()
 	n := newNode(t)
 	defer func() { n.stop(); n.host.Close() }()
-	until := func(status muster.ServiceStatus) muster.ServiceReportInput {
+	until := func(status model.ServiceStatus) model.ServiceReportInput {
 		t.Helper()
-		return n.until(machine, func(r muster.ServiceReportInput) bool { return r.Status == status })
+		return n.until(machine, func(r model.ServiceReportInput) bool { return r.Status == status })
 	}
 	s := service()
 	s.Command, s.DeployURL = nil, server.URL+"/app"
 	n.want(true, s)
-	until(muster.ServiceRunning)
+	until(model.ServiceRunning)
 	next := *s
 	next.Generation, next.SHA256 = 2, "00"+s.SHA256
 	n.want(true, &next)
-	if r := until(muster.ServiceFailed); r.Reason == "" || r.Generation != 2 {
+	if r := until(model.ServiceFailed); r.Reason == "" || r.Generation != 2 {
 		t.Errorf("with a wrong checksum it is %+v", r)
 	}
 	// The report does not wait for the process of the previous generation, which has a grace period to end.
-	n.until(machine, func(r muster.ServiceReportInput) bool { return r.Status == muster.ServiceFailed && n.running() == 0 })
+	n.until(machine, func(r model.ServiceReportInput) bool { return r.Status == model.ServiceFailed && n.running() == 0 })
 	missing := *s
 	missing.Generation, missing.DeployURL = 3, server.URL+"/nothing"
 	n.want(true, &missing)
-	r := n.until(machine, func(r muster.ServiceReportInput) bool { return r.Status == muster.ServiceFailed && r.Generation == 3 })
+	r := n.until(machine, func(r model.ServiceReportInput) bool { return r.Status == model.ServiceFailed && r.Generation == 3 })
 	if r.Reason == "" {
 		t.Errorf("what is not there gives %+v", r)
 	}

@@ -6,14 +6,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/proc"
+	"github.com/muster-cloud/muster/model"
 )
 
 // withEnv returns the new assignment of a service with the environment of the earlier one if its own is missing: a
 // registry that was restored from a backup may have lost it. The environment of a service never changes.
-func withEnv(s, before *muster.ServiceAssignment) *muster.ServiceAssignment {
+func withEnv(s, before *model.ServiceAssignment) *model.ServiceAssignment {
 	if s == nil || before == nil || len(s.Env) > 0 || len(before.Env) == 0 {
 		return s
 	}
@@ -41,7 +41,7 @@ func (u *unit) recall(ctx context.Context, w wanted) (wanted, error) {
 		return w, err
 	}
 	next := *w.service
-	next.Env = muster.Map{}
+	next.Env = model.Map{}
 	for _, name := range next.MissingEnv {
 		value, known := env[name]
 		if !known {
@@ -67,11 +67,11 @@ func (u *unit) withoutEnv(ctx context.Context, w wanted, lost error) time.Durati
 		return u.tellRunning(w, proc.Status{State: proc.Running})
 	}
 	u.withdraw()
-	u.tell(w, muster.ServiceReportInput{
-		Status: muster.ServiceFailed, Health: muster.HealthBad,
-		Reason: muster.Printable("it cannot be started: the values of its environment variables "+
+	u.tell(w, model.ServiceReportInput{
+		Status: model.ServiceFailed, Health: model.HealthBad,
+		Reason: model.Printable("it cannot be started: the values of its environment variables "+
 			strings.Join(w.service.MissingEnv, ", ")+
-			" were lost with the database; remove it and deploy it again", muster.MaxReasonBytes),
+			" were lost with the database; remove it and deploy it again", model.MaxReasonBytes),
 	})
 	return 0
 }

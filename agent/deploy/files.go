@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/proc"
+	"github.com/muster-cloud/muster/model"
 )
 
 // fetchTries is the maximum number of attempts to fetch an artifact that is unavailable. The pause between them
@@ -47,7 +47,7 @@ func (u *unit) deploy(ctx context.Context, w wanted) (done bool, err error) {
 	if u.m.o.Fetch.Keeps(u.artifact()) {
 		reason = "unpacking its files from the node's cache"
 	}
-	u.tell(w, muster.ServiceReportInput{Status: muster.ServiceDeploying, Health: u.unsettled(), Reason: reason})
+	u.tell(w, model.ServiceReportInput{Status: model.ServiceDeploying, Health: u.unsettled(), Reason: reason})
 	work, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stop := u.whenever(work, w, cancel)
@@ -61,7 +61,7 @@ func (u *unit) deploy(ctx context.Context, w wanted) (done bool, err error) {
 		if again, err := retryFetch(w.service.DeployURL, try, err); !again {
 			return true, err
 		}
-		u.tell(w, muster.ServiceReportInput{Status: muster.ServiceDeploying, Health: u.unsettled(), Reason: "retrying: " + muster.Printable(err.Error(), 500)})
+		u.tell(w, model.ServiceReportInput{Status: model.ServiceDeploying, Health: u.unsettled(), Reason: "retrying: " + model.Printable(err.Error(), 500)})
 		select {
 		case <-work.Done():
 			return false, nil
@@ -74,11 +74,11 @@ func (u *unit) deploy(ctx context.Context, w wanted) (done bool, err error) {
 // retryFetch reports whether to retry after an attempt has ended with err, and adds the next step to a final
 // error. Uploads are retried without limit, so that a restart of the server fails no service.
 func retryFetch(from string, try int, err error) (bool, error) {
-	code, uploaded := muster.CodeOf(err), muster.UploadChecksum(from) != ""
+	code, uploaded := model.CodeOf(err), model.UploadChecksum(from) != ""
 	switch {
-	case code == muster.Unavailable && (try < fetchTries || uploaded && !errors.Is(err, unix.ENOSPC)):
+	case code == model.Unavailable && (try < fetchTries || uploaded && !errors.Is(err, unix.ENOSPC)):
 		return true, err
-	case code != muster.Unavailable && code != muster.NotFound:
+	case code != model.Unavailable && code != model.NotFound:
 		return false, err
 	case uploaded:
 		return false, fmt.Errorf("%w, then restart the service", err)
@@ -88,18 +88,18 @@ func retryFetch(from string, try int, err error) (bool, error) {
 
 // fetch returns the artifact at a URL, which may name an upload.
 func (u *unit) fetch(ctx context.Context, from string) (*artifact.Fetched, error) {
-	if checksum := muster.UploadChecksum(from); checksum != "" && u.m.o.Uploads != nil {
+	if checksum := model.UploadChecksum(from); checksum != "" && u.m.o.Uploads != nil {
 		return u.m.o.Fetch.FetchUpload(ctx, u.m.o.Uploads, checksum)
 	}
 	return u.m.o.Fetch.Fetch(ctx, from, u.artifact())
 }
 
 // unsettled returns the health to report while the service is being deployed.
-func (u *unit) unsettled() muster.ServiceHealth {
+func (u *unit) unsettled() model.ServiceHealth {
 	if u.mending {
-		return muster.HealthBad
+		return model.HealthBad
 	}
-	return muster.HealthUnknown
+	return model.HealthUnknown
 }
 
 // begun returns the process of the desired generation; nil: it was never started. If there is one, the service's files
@@ -123,10 +123,10 @@ func (u *unit) artifact() string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	s := u.want.service
-	if s == nil || s.Desired == muster.WantTerminated || s.DeployURL == "" {
+	if s == nil || s.Desired == model.WantTerminated || s.DeployURL == "" {
 		return ""
 	}
-	return cmp.Or(s.SHA256, muster.UploadChecksum(s.DeployURL), u.made)
+	return cmp.Or(s.SHA256, model.UploadChecksum(s.DeployURL), u.made)
 }
 
 // madeOf records the checksum of the service's artifact.
@@ -167,7 +167,7 @@ func (u *unit) whenever(work context.Context, w wanted, cancel context.CancelFun
 func (u *unit) install(ctx context.Context, w wanted) error {
 	installer, ok := u.m.o.Driver.(driver.Artifacts)
 	if !ok {
-		return muster.Errorf(muster.Invalid, "this node cannot install files in instances")
+		return model.Errorf(model.Invalid, "this node cannot install files in instances")
 	}
 	select {
 	case u.m.fetches <- struct{}{}:
@@ -197,12 +197,12 @@ func (u *unit) bring(ctx context.Context, w wanted, installer driver.Artifacts) 
 	defer func() { _ = fetched.Close() }()
 	installed, err := installer.Install(ctx, driver.Artifact{Machine: w.machine, Name: string(u.id), File: fetched.File, FileName: fileName(w.service.DeployURL)})
 	switch {
-	case errors.Is(err, driver.ErrNotFound) || muster.CodeOf(err) == muster.Conflict:
-		return muster.Errorf(muster.Unavailable, "its instance does not run: %w", err)
+	case errors.Is(err, driver.ErrNotFound) || model.CodeOf(err) == model.Conflict:
+		return model.Errorf(model.Unavailable, "its instance does not run: %w", err)
 	case err != nil:
 		return err
 	case installed.Executable == "" && len(w.service.Command) == 0:
-		return muster.InvalidField("command",
+		return model.InvalidField("command",
 			"%s is an archive: set the command that runs one of its files", w.service.DeployURL)
 	}
 	u.madeOf(fetched.SHA256)
@@ -219,7 +219,7 @@ func (u *unit) uninstall(ctx context.Context, w wanted) error {
 		return nil
 	}
 	err := installer.Uninstall(ctx, w.machine, string(u.id))
-	if errors.Is(err, driver.ErrNotFound) || muster.CodeOf(err) == muster.Conflict {
+	if errors.Is(err, driver.ErrNotFound) || model.CodeOf(err) == model.Conflict {
 		return nil
 	}
 	return err
@@ -231,7 +231,7 @@ const Nobody = "65534"
 // Surroundings returns the working directory of a service's process and checks, and the PATH in which their commands
 // are looked up. from is the URL of the service's artifact, dir its configured directory. An empty result stands for
 // the default of the instance.
-func Surroundings(id muster.ServiceID, from, dir string) (where, lookup string) {
+func Surroundings(id model.ServiceID, from, dir string) (where, lookup string) {
 	if from == "" {
 		return dir, ""
 	}
@@ -247,7 +247,7 @@ func fileName(from string) string {
 	if err != nil {
 		return "app"
 	}
-	if name := path.Base(u.Path); muster.CheckName("name", name) == nil {
+	if name := path.Base(u.Path); model.CheckName("name", name) == nil {
 		return name
 	}
 	return "app"

@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/check"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/proc"
+	"github.com/muster-cloud/muster/model"
 )
 
 func itoa(n int) string { return strconv.Itoa(n) }
@@ -24,8 +24,8 @@ type checking struct {
 	checker    *check.Checker
 	generation int64
 	machine    string
-	started    time.Time            // of the process
-	told       []muster.CheckStatus // the statuses at the time of the last report
+	started    time.Time           // of the process
+	told       []model.CheckStatus // the statuses at the time of the last report
 	cancel     context.CancelFunc
 	done       chan struct{}
 }
@@ -101,18 +101,18 @@ func (u *unit) portUse(w wanted) PortUse {
 	u.mu.Lock()
 	c := u.checking
 	u.mu.Unlock()
-	health := muster.HealthUnknown
+	health := model.HealthUnknown
 	if c != nil {
 		health, _ = worst(c.checker.Results())
 	} else if len(w.service.Checks) == 0 {
-		health = muster.HealthOK
+		health = model.HealthOK
 	}
 	switch {
 	case w.service.Standby:
 		return Standby
-	case w.service.Desired != muster.WantRunning, !w.drained.IsZero():
+	case w.service.Desired != model.WantRunning, !w.drained.IsZero():
 		return Fallback
-	case health == muster.HealthOK, health == muster.HealthUnknown && u.adopted && !u.mending:
+	case health == model.HealthOK, health == model.HealthUnknown && u.adopted && !u.mending:
 		return Serve
 	}
 	return Fallback
@@ -152,7 +152,7 @@ func (u *unit) probe(w wanted) check.Probe {
 
 // runsCheck returns the function that runs the command of a check, with env in addition to PATH and PORT.
 func (w wanted) runsCheck(
-	runner driver.Exec, env muster.Map,
+	runner driver.Exec, env model.Map,
 ) func(context.Context, []string, io.Writer) (driver.Exit, error) {
 	return func(ctx context.Context, command []string, output io.Writer) (driver.Exit, error) {
 		dir, given := w.given()
@@ -167,7 +167,7 @@ func (w wanted) runsCheck(
 // tellRunning reports a service whose process runs, and returns when to call it again; 0: when the unit is woken. It
 // delays the report of an adopted service until the checks have a result or patience is over.
 func (u *unit) tellRunning(w wanted, p proc.Status) time.Duration {
-	r := muster.ServiceReportInput{Status: muster.ServiceRunning, Restarts: p.Restarts, ExitCode: p.ExitCode}
+	r := model.ServiceReportInput{Status: model.ServiceRunning, Restarts: p.Restarts, ExitCode: p.ExitCode}
 	if p.PID != 0 {
 		r.PID = &p.PID
 	}
@@ -188,7 +188,7 @@ func (u *unit) tellRunning(w wanted, p proc.Status) time.Duration {
 	r.Health, r.HealthReason = u.judge(c)
 	r.Forwarded = reason == "" && u.m.publisher.serves(u.id)
 	if reason != "" {
-		r.Health, r.HealthReason = muster.HealthBad, "its node port is not available: "+reason
+		r.Health, r.HealthReason = model.HealthBad, "its node port is not available: "+reason
 	}
 	u.tell(w, r)
 	return 0
@@ -199,7 +199,7 @@ const quiet = 30 * time.Second
 
 // patience returns how long the checks of an adopted service may take before the service is reported without a result:
 // some checks need several runs.
-func patience(checks []muster.Check) time.Duration {
+func patience(checks []model.Check) time.Duration {
 	longest := quiet
 	for _, c := range checks {
 		longest = max(longest, time.Duration(max(c.FailAfter, c.PassAfter)+1)*c.Interval)
@@ -208,13 +208,13 @@ func patience(checks []muster.Check) time.Duration {
 }
 
 // undecided reports whether some checks have no result yet and none is CRITICAL.
-func undecided(results []muster.CheckResult) bool {
+func undecided(results []model.CheckResult) bool {
 	found := statuses(results)
-	return slices.Contains(found, muster.CheckUnknown) && !slices.Contains(found, muster.CheckCritical)
+	return slices.Contains(found, model.CheckUnknown) && !slices.Contains(found, model.CheckCritical)
 }
 
-func statuses(results []muster.CheckResult) []muster.CheckStatus {
-	found := make([]muster.CheckStatus, len(results))
+func statuses(results []model.CheckResult) []model.CheckStatus {
+	found := make([]model.CheckStatus, len(results))
 	for i, r := range results {
 		found[i] = r.Status
 	}
@@ -223,24 +223,24 @@ func statuses(results []muster.CheckResult) []muster.CheckStatus {
 
 // judge returns the health that follows from the checks, with the reason. A restarted service is unhealthy until all of
 // its checks have passed.
-func (u *unit) judge(c *checking) (muster.ServiceHealth, string) {
-	health, reason := muster.HealthOK, ""
+func (u *unit) judge(c *checking) (model.ServiceHealth, string) {
+	health, reason := model.HealthOK, ""
 	if c != nil {
 		health, reason = worst(c.checker.Results())
 	}
 	switch {
-	case health == muster.HealthOK:
+	case health == model.HealthOK:
 		u.mending = false
-	case u.mending && health == muster.HealthUnknown:
-		return muster.HealthBad, "it was started again: " + reason
+	case u.mending && health == model.HealthUnknown:
+		return model.HealthBad, "it was started again: " + reason
 	}
 	return health, reason
 }
 
 // worst returns the health that follows from the worst result, and names its check.
-func worst(results []muster.CheckResult) (muster.ServiceHealth, string) {
-	rank := map[muster.CheckStatus]int{muster.CheckOK: 0, muster.CheckWarning: 1, muster.CheckUnknown: 2, muster.CheckCritical: 3}
-	healths := []muster.ServiceHealth{muster.HealthOK, muster.HealthWarning, muster.HealthUnknown, muster.HealthBad}
+func worst(results []model.CheckResult) (model.ServiceHealth, string) {
+	rank := map[model.CheckStatus]int{model.CheckOK: 0, model.CheckWarning: 1, model.CheckUnknown: 2, model.CheckCritical: 3}
+	healths := []model.ServiceHealth{model.HealthOK, model.HealthWarning, model.HealthUnknown, model.HealthBad}
 	worst, reason := 0, ""
 	for _, r := range results {
 		if n := rank[r.Status]; n > worst {
@@ -250,12 +250,12 @@ func worst(results []muster.CheckResult) (muster.ServiceHealth, string) {
 	return healths[worst], reason
 }
 
-func (u *unit) reportCheck(r muster.CheckRequest) error {
+func (u *unit) reportCheck(r model.CheckRequest) error {
 	u.mu.Lock()
 	c := u.checking
 	u.mu.Unlock()
 	if c == nil {
-		return muster.Errorf(muster.Conflict, "the service %s is not running: its checks start when it runs", r.Service)
+		return model.Errorf(model.Conflict, "the service %s is not running: its checks start when it runs", r.Service)
 	}
 	return c.checker.Report(r.Check, r.Status, r.Output)
 }

@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // shop is where artifacts come from. It counts how often it is asked.
@@ -39,7 +39,7 @@ func newShop(t *testing.T, app string) *shop {
 func sumOf(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
 
 // relaunch has the instance start again, as its next machine, and s wanted in it.
-func (n *node) relaunch(generation int64, s *muster.ServiceAssignment) string {
+func (n *node) relaunch(generation int64, s *model.ServiceAssignment) string {
 	n.t.Helper()
 	name := fmt.Sprintf("c1-i-1-%d", generation)
 	_, err := n.driver.Launch(n.t.Context(), driver.Spec{
@@ -48,7 +48,7 @@ func (n *node) relaunch(generation int64, s *muster.ServiceAssignment) string {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	n.manager.Want([]deploy.Machine{{Name: name, Addr: "10.213.0.2", Running: true, Services: []*muster.ServiceAssignment{s}}})
+	n.manager.Want([]deploy.Machine{{Name: name, Addr: "10.213.0.2", Running: true, Services: []*model.ServiceAssignment{s}}})
 	return name
 }
 
@@ -59,9 +59,9 @@ func (n *node) end(machine string) {
 	}
 }
 
-func runs(generation int64) func(muster.ServiceReportInput) bool {
-	return func(r muster.ServiceReportInput) bool {
-		return r.Status == muster.ServiceRunning && r.Generation == generation
+func runs(generation int64) func(model.ServiceReportInput) bool {
+	return func(r model.ServiceReportInput) bool {
+		return r.Status == model.ServiceRunning && r.Generation == generation
 	}
 }
 
@@ -112,8 +112,8 @@ func TestManager_AsksOnce(t *testing.T) {
 
 			fresh := *s
 			fresh.ID, fresh.SHA256 = "svc-2", ""
-			n.manager.Want([]deploy.Machine{{Name: "c1-i-1-3", Running: true, Services: []*muster.ServiceAssignment{&pinned, &fresh}}})
-			n.until("c1-i-1-3", func(r muster.ServiceReportInput) bool { return r.ID == "svc-2" && r.SHA256 == sumOf(other) })
+			n.manager.Want([]deploy.Machine{{Name: "c1-i-1-3", Running: true, Services: []*model.ServiceAssignment{&pinned, &fresh}}})
+			n.until("c1-i-1-3", func(r model.ServiceReportInput) bool { return r.ID == "svc-2" && r.SHA256 == sumOf(other) })
 			if asked := from.asked.Load(); asked != 2 {
 				t.Errorf("one deployed anew had it asked %d times, want twice in all", asked)
 			}
@@ -132,7 +132,7 @@ func TestManager_KeepsNoRubbish(t *testing.T) {
 	s := service()
 	s.Command, s.DeployURL = nil, from.URL+"/app"
 	n.want(true, s)
-	r := n.until(machine, func(r muster.ServiceReportInput) bool { return r.Status == muster.ServiceFailed })
+	r := n.until(machine, func(r model.ServiceReportInput) bool { return r.Status == model.ServiceFailed })
 	if !strings.Contains(r.Reason, "is an archive") || r.SHA256 != "" {
 		t.Errorf("it is %+v", r)
 	}
@@ -183,10 +183,10 @@ func TestManager_MakesRoom(t *testing.T) {
 		t.Errorf("kept: %v, %v", left, err)
 	}
 	deploy(3, "c", 4<<20)
-	r := n.until(machine, func(r muster.ServiceReportInput) bool {
+	r := n.until(machine, func(r model.ServiceReportInput) bool {
 		return r.Generation == 3 && strings.Contains(r.Reason, "free some space on the disk of "+n.fetch.Dir)
 	})
-	if r.Status != muster.ServiceDeploying {
+	if r.Status != model.ServiceDeploying {
 		t.Errorf("it is %+v", r)
 	}
 	deploy(4, "d", 1000)

@@ -10,10 +10,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/proc"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Machine is an instance on the node with its desired services.
@@ -21,18 +21,18 @@ type Machine struct {
 	Name     string
 	Addr     string // IP address; empty: it has none
 	Running  bool
-	Services []*muster.ServiceAssignment
+	Services []*model.ServiceAssignment
 	Told     time.Time // when the services were received: their Drain begins then
 }
 
 // Port is a port of the node that is forwarded to a service.
 type Port struct {
-	muster.Published
-	Owner muster.ServiceID
+	model.Published
+	Owner model.ServiceID
 	Addr  string // IP address of the instance
 	To    int    // port of the service
 	// Shared is the app whose replicas share the port; empty: the port is the service's own.
-	Shared muster.AppID
+	Shared model.AppID
 	Use    PortUse // of a shared port
 }
 
@@ -52,7 +52,7 @@ const (
 type Ports interface {
 	// Publish forwards exactly these ports, removes all others, and returns an error for each service whose port cannot
 	// be forwarded.
-	Publish(ctx context.Context, ports []Port) (map[muster.ServiceID]error, error)
+	Publish(ctx context.Context, ports []Port) (map[model.ServiceID]error, error)
 }
 
 // Options configures a Manager. Driver is required. Services that need an ability which it lacks fail with that reason.
@@ -79,7 +79,7 @@ type Manager struct {
 	publisher  publisher
 
 	mu      sync.Mutex
-	units   map[muster.ServiceID]*unit
+	units   map[model.ServiceID]*unit
 	pending []*unit // units that Run has not started yet
 	wake    chan struct{}
 	settled chan struct{} // closed after the units of the first Want have been examined
@@ -106,7 +106,7 @@ func New(o Options) *Manager {
 	}
 	m := &Manager{
 		o: o, slots: make(chan struct{}, o.Checks), fetches: make(chan struct{}, o.Fetches),
-		units: map[muster.ServiceID]*unit{}, wake: make(chan struct{}, 1),
+		units: map[model.ServiceID]*unit{}, wake: make(chan struct{}, 1),
 		settled: make(chan struct{}), told: make(chan []*unit, 1),
 	}
 	m.publisher = publisher{m: m, due: make(chan struct{}, 1)}
@@ -156,7 +156,7 @@ func (m *Manager) take() []*unit {
 func (m *Manager) Want(machines []Machine) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	named := map[muster.ServiceID]bool{}
+	named := map[model.ServiceID]bool{}
 	for _, machine := range machines {
 		for _, s := range machine.Services {
 			named[s.ID] = true
@@ -220,7 +220,7 @@ func (m *Manager) settle(ctx context.Context) error {
 // look wakes the unit that a process belongs to.
 func (m *Manager) look(ref driver.ProcessRef) {
 	m.mu.Lock()
-	u := m.units[muster.ServiceID(ref.Name)]
+	u := m.units[model.ServiceID(ref.Name)]
 	m.mu.Unlock()
 	if u != nil {
 		u.nudge()
@@ -250,32 +250,32 @@ func (m *Manager) lookAtAll() {
 }
 
 // Reports returns the status of the services in an instance, sorted by ID, without those whose status is not known yet.
-func (m *Manager) Reports(machine string) []muster.ServiceReportInput {
+func (m *Manager) Reports(machine string) []model.ServiceReportInput {
 	m.mu.Lock()
 	units := make([]*unit, 0, len(m.units))
 	for _, u := range m.units {
 		units = append(units, u)
 	}
 	m.mu.Unlock()
-	var out []muster.ServiceReportInput
+	var out []model.ServiceReportInput
 	for _, u := range units {
 		if r, ok := u.report(machine); ok {
 			out = append(out, r)
 		}
 	}
 	slices.SortFunc(out,
-		func(a, b muster.ServiceReportInput) int { return strings.Compare(string(a.ID), string(b.ID)) })
+		func(a, b model.ServiceReportInput) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	return out
 }
 
 // ReportCheck records the status that a service reports for its own TTL check. NOT_FOUND: the node has no such service,
 // or the service no such check. CONFLICT: the service does not run.
-func (m *Manager) ReportCheck(r muster.CheckRequest) error {
+func (m *Manager) ReportCheck(r model.CheckRequest) error {
 	m.mu.Lock()
 	u := m.units[r.Service]
 	m.mu.Unlock()
 	if u == nil {
-		return muster.Errorf(muster.NotFound, "the service %s is not on this node", r.Service)
+		return model.Errorf(model.NotFound, "the service %s is not on this node", r.Service)
 	}
 	return u.reportCheck(r)
 }

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // publishRetry is the pause before ports that could not be published are tried again.
@@ -17,15 +17,15 @@ type publisher struct {
 	due chan struct{}
 
 	mu     sync.Mutex
-	wanted map[muster.ServiceID]Port
-	failed map[muster.ServiceID]string
-	tried  map[muster.ServiceID]Port // the last attempts, successful or not
+	wanted map[model.ServiceID]Port
+	failed map[model.ServiceID]string
+	tried  map[model.ServiceID]Port // the last attempts, successful or not
 	// sets counts the changes of wanted, and done how many of them the last attempt has applied.
 	sets, done int
 }
 
 // set sets the node port of a service; nil: none.
-func (p *publisher) set(id muster.ServiceID, port *Port) {
+func (p *publisher) set(id model.ServiceID, port *Port) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	before, had := p.wanted[id]
@@ -38,7 +38,7 @@ func (p *publisher) set(id muster.ServiceID, port *Port) {
 		delete(p.tried, id)
 	default:
 		if p.wanted == nil {
-			p.wanted, p.failed, p.tried = map[muster.ServiceID]Port{}, map[muster.ServiceID]string{}, map[muster.ServiceID]Port{}
+			p.wanted, p.failed, p.tried = map[model.ServiceID]Port{}, map[model.ServiceID]string{}, map[model.ServiceID]Port{}
 		}
 		p.wanted[id] = *port
 	}
@@ -67,7 +67,7 @@ func (p *publisher) raise() {
 
 // outcome returns why a service's port is not published; empty: it is, or the service has none. tried is false until
 // the first attempt for this port has ended.
-func (p *publisher) outcome(id muster.ServiceID) (reason string, tried bool) {
+func (p *publisher) outcome(id model.ServiceID) (reason string, tried bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	wanted, has := p.wanted[id]
@@ -75,7 +75,7 @@ func (p *publisher) outcome(id muster.ServiceID) (reason string, tried bool) {
 }
 
 // serves reports whether the last attempt was to forward a shared port to the service.
-func (p *publisher) serves(id muster.ServiceID) bool {
+func (p *publisher) serves(id model.ServiceID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.tried[id].Shared != "" && p.tried[id].Use == Serve
@@ -119,8 +119,8 @@ func (p *publisher) publish(ctx context.Context) bool {
 	if p.m.o.Ports == nil && len(ports) == 0 {
 		return true
 	}
-	refused := map[muster.ServiceID]error{}
-	var err error = muster.Errorf(muster.Invalid, "this node does not support node ports")
+	refused := map[model.ServiceID]error{}
+	var err error = model.Errorf(model.Invalid, "this node does not support node ports")
 	if p.m.o.Ports != nil {
 		refused, err = p.m.o.Ports.Publish(ctx, ports)
 	}

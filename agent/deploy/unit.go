@@ -10,14 +10,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/proc"
+	"github.com/muster-cloud/muster/model"
 )
 
 // wanted is the desired state of a service.
 type wanted struct {
-	service *muster.ServiceAssignment // nil: the service is no longer managed
+	service *model.ServiceAssignment // nil: the service is no longer managed
 	machine string
 	addr    string
 	running bool // whether the instance runs
@@ -57,19 +57,19 @@ func (w wanted) treeOnly() []string {
 // unit manages one service, in one goroutine.
 type unit struct {
 	m      *Manager
-	id     muster.ServiceID
+	id     model.ServiceID
 	woken  chan struct{}
 	looked chan struct{} // closed when it is known what an earlier agent has left
 	look   func()        // closes looked, once
 
 	mu       sync.Mutex
 	want     wanted
-	told     muster.ServiceReportInput // the last report
-	machine  string                    // the instance that told belongs to
-	known    bool                      // told is valid
-	gone     bool                      // the service has been removed completely
-	checking *checking                 // nil: no checks run
-	made     string                    // SHA-256 checksum of the artifact; empty: unknown, or none
+	told     model.ServiceReportInput // the last report
+	machine  string                   // the instance that told belongs to
+	known    bool                     // told is valid
+	gone     bool                     // the service has been removed completely
+	checking *checking                // nil: no checks run
+	made     string                   // SHA-256 checksum of the artifact; empty: unknown, or none
 
 	// Only the unit's goroutine uses these.
 	deployed int64     // generation whose files are in place, or that needs none
@@ -84,7 +84,7 @@ type unit struct {
 	attended driver.ProcessRef // the process that the supervisor manages; zero: none
 }
 
-func newUnit(m *Manager, id muster.ServiceID) *unit {
+func newUnit(m *Manager, id model.ServiceID) *unit {
 	looked := make(chan struct{})
 	return &unit{m: m, id: id, woken: make(chan struct{}, 1), looked: looked, look: sync.OnceFunc(func() { close(looked) }), since: time.Now()}
 }
@@ -152,22 +152,22 @@ func (u *unit) pass(ctx context.Context, w wanted) time.Duration {
 		u.leave() // the instance was restarted as another machine
 	}
 	switch {
-	case s.Desired == muster.WantTerminated:
+	case s.Desired == model.WantTerminated:
 		return u.remove(ctx, w)
-	case s.Desired == muster.WantStopped:
+	case s.Desired == model.WantStopped:
 		return u.halt(w)
 	case !w.running:
 		u.withdraw()
 		u.leave()
 		u.deployed, u.failed, u.down, u.mending = 0, 0, false, u.mending || u.lastPID != 0
-		u.tell(w, muster.ServiceReportInput{Status: muster.ServicePending, Reason: "its instance does not run", Health: muster.HealthBad})
+		u.tell(w, model.ServiceReportInput{Status: model.ServicePending, Reason: "its instance does not run", Health: model.HealthBad})
 		return 0
 	case s.Announced:
 		u.adopted = true // its process was started by something other than muster
 		u.expose(ctx, w, time.Time{})
 		return u.tellRunning(w, proc.Status{State: proc.Running})
 	case u.m.processes == nil:
-		u.tell(w, muster.ServiceReportInput{Status: muster.ServiceFailed, Health: muster.HealthBad, Reason: "this node cannot run services"})
+		u.tell(w, model.ServiceReportInput{Status: model.ServiceFailed, Health: model.HealthBad, Reason: "this node cannot run services"})
 		return 0
 	case s.Ended || u.failed == s.Generation:
 		return 0
@@ -230,14 +230,14 @@ func (u *unit) halt(w wanted) time.Duration {
 	u.withdraw()
 	if u.m.supervisor == nil || w.service.Announced || !w.running {
 		u.leave()
-		u.tell(w, muster.ServiceReportInput{Status: muster.ServiceStopped, Health: muster.HealthUnknown})
+		u.tell(w, model.ServiceReportInput{Status: model.ServiceStopped, Health: model.HealthUnknown})
 		return 0
 	}
 	u.end(w)
 	status, _ := u.m.supervisor.Status(w.ref())
-	r := muster.ServiceReportInput{Status: muster.ServiceStopping, Health: muster.HealthUnknown, ExitCode: status.ExitCode}
+	r := model.ServiceReportInput{Status: model.ServiceStopping, Health: model.HealthUnknown, ExitCode: status.ExitCode}
 	if status.State == proc.Stopped {
-		r.Status = muster.ServiceStopped
+		r.Status = model.ServiceStopped
 	}
 	u.tell(w, r)
 	return 0
@@ -254,7 +254,7 @@ func (u *unit) drain(w wanted) time.Duration {
 	u.stopChecks()
 	u.publish(w) // an agent that has just started did not publish it yet
 	u.tell(w,
-		muster.ServiceReportInput{Status: muster.ServiceStopping, Health: muster.HealthUnknown, Reason: "draining"})
+		model.ServiceReportInput{Status: model.ServiceStopping, Health: model.HealthUnknown, Reason: "draining"})
 	return left
 }
 
@@ -285,7 +285,7 @@ func (u *unit) keep(ctx context.Context, w wanted) time.Duration {
 			u.failed = s.Generation
 			u.withdraw()
 			u.end(w) // a process that still runs belongs to an earlier generation
-			u.tell(w, muster.ServiceReportInput{Status: muster.ServiceFailed, Health: muster.HealthBad, Reason: muster.Printable(err.Error(), muster.MaxReasonBytes)})
+			u.tell(w, model.ServiceReportInput{Status: model.ServiceFailed, Health: model.HealthBad, Reason: model.Printable(err.Error(), model.MaxReasonBytes)})
 			return 0
 		}
 		u.deployed = s.Generation
@@ -314,21 +314,21 @@ func (u *unit) keep(ctx context.Context, w wanted) time.Duration {
 }
 
 // ofProcess returns the report of a service whose process does not run.
-func ofProcess(p proc.Status) muster.ServiceReportInput {
-	r := muster.ServiceReportInput{Reason: p.Reason, Restarts: p.Restarts, ExitCode: p.ExitCode, Health: muster.HealthUnknown}
+func ofProcess(p proc.Status) model.ServiceReportInput {
+	r := model.ServiceReportInput{Reason: p.Reason, Restarts: p.Restarts, ExitCode: p.ExitCode, Health: model.HealthUnknown}
 	switch p.State {
 	case proc.Waiting:
-		r.Status, r.Health = muster.ServiceRestarting, muster.HealthBad
+		r.Status, r.Health = model.ServiceRestarting, model.HealthBad
 	case proc.Stopping:
-		r.Status = muster.ServiceStopping
+		r.Status = model.ServiceStopping
 	case proc.Stopped:
-		r.Status, r.Health = muster.ServiceStopped, muster.HealthBad // although the service should run
+		r.Status, r.Health = model.ServiceStopped, model.HealthBad // although the service should run
 	case proc.Failed:
-		r.Status, r.Health = muster.ServiceFailed, muster.HealthBad
+		r.Status, r.Health = model.ServiceFailed, model.HealthBad
 	default:
-		r.Status = muster.ServiceDeploying
+		r.Status = model.ServiceDeploying
 		if p.Restarts > 0 {
-			r.Status, r.Health = muster.ServiceRestarting, muster.HealthBad
+			r.Status, r.Health = model.ServiceRestarting, model.HealthBad
 		}
 	}
 	return r
@@ -342,7 +342,7 @@ func (u *unit) spec(w wanted) proc.Spec {
 	p.StopSignal, p.TreeOnly = s.StopSignal, w.treeOnly()
 	maps.Copy(p.Env, s.Env)
 	maps.Copy(p.Env, given)
-	if s.Publish == nil || s.Publish.Protocol == muster.TCP {
+	if s.Publish == nil || s.Publish.Protocol == model.TCP {
 		p.Port = s.Port
 	}
 	if s.DeployURL != "" && len(p.Command) == 0 {
@@ -352,7 +352,7 @@ func (u *unit) spec(w wanted) proc.Spec {
 }
 
 // tell stores the report. It calls Changed if the report or the status of a check differs from the last one.
-func (u *unit) tell(w wanted, r muster.ServiceReportInput) {
+func (u *unit) tell(w wanted, r model.ServiceReportInput) {
 	r.ID, r.Generation = u.id, w.service.Generation
 	u.mu.Lock()
 	r.SHA256 = u.made
@@ -370,7 +370,7 @@ func (u *unit) tell(w wanted, r muster.ServiceReportInput) {
 }
 
 // sameReport compares everything in reports that counts as a change, except for the results of checks.
-func sameReport(a, b muster.ServiceReportInput) bool {
+func sameReport(a, b model.ServiceReportInput) bool {
 	same := func(x, y *int) bool { return x == y || x != nil && y != nil && *x == *y }
 	return a.Generation == b.Generation && a.Status == b.Status && a.Reason == b.Reason && a.Health == b.Health &&
 		a.HealthReason == b.HealthReason && a.SHA256 == b.SHA256 && a.Forwarded == b.Forwarded &&
@@ -379,14 +379,14 @@ func sameReport(a, b muster.ServiceReportInput) bool {
 
 // report returns the last report of the service if it belongs to that machine. A service that is being removed is
 // reported as REMOVING until nothing is left of it. Its absence from the reports then confirms the removal.
-func (u *unit) report(machine string) (muster.ServiceReportInput, bool) {
+func (u *unit) report(machine string) (model.ServiceReportInput, bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if s := u.want.service; s != nil && s.Desired == muster.WantTerminated && !u.gone && u.want.machine == machine {
-		return muster.ServiceReportInput{ID: u.id, Generation: s.Generation, Status: muster.ServiceRemoving, Health: muster.HealthUnknown}, true
+	if s := u.want.service; s != nil && s.Desired == model.WantTerminated && !u.gone && u.want.machine == machine {
+		return model.ServiceReportInput{ID: u.id, Generation: s.Generation, Status: model.ServiceRemoving, Health: model.HealthUnknown}, true
 	}
 	if !u.known || u.machine != machine {
-		return muster.ServiceReportInput{}, false
+		return model.ServiceReportInput{}, false
 	}
 	r := u.told
 	if u.checking != nil {

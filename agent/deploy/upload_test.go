@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // lateServer has one upload, and is unavailable until a time.
@@ -21,14 +21,14 @@ type lateServer struct {
 
 func (s lateServer) OpenUpload(context.Context, string) (io.ReadCloser, error) {
 	if time.Now().Before(s.from) {
-		return nil, muster.Errorf(muster.Unavailable, "the server is down")
+		return nil, model.Errorf(model.Unavailable, "the server is down")
 	}
 	return io.NopCloser(strings.NewReader(s.content)), nil
 }
 
 func TestUpload_WaitsForTheServerAndIsVerified(t *testing.T) {
-	for content, want := range map[string]muster.ServiceStatus{
-		"#!intact": muster.ServiceRunning, "#!damaged": muster.ServiceFailed,
+	for content, want := range map[string]model.ServiceStatus{
+		"#!intact": model.ServiceRunning, "#!damaged": model.ServiceFailed,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNode(t)
@@ -37,9 +37,9 @@ func TestUpload_WaitsForTheServerAndIsVerified(t *testing.T) {
 			n.start()
 			defer func() { n.stop(); n.host.Close() }()
 			s := service()
-			s.DeployURL = muster.UploadURL(fmt.Sprintf("%x", sha256.Sum256([]byte("#!intact"))), "app")
+			s.DeployURL = model.UploadURL(fmt.Sprintf("%x", sha256.Sum256([]byte("#!intact"))), "app")
 			n.want(true, s)
-			if got := n.settled(9 * time.Minute); got.Status != muster.ServiceDeploying {
+			if got := n.settled(9 * time.Minute); got.Status != model.ServiceDeploying {
 				t.Errorf("while the server is down: %+v", got)
 			}
 			if got := n.settled(90 * time.Second); got.Status != want {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"os"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Artifacts is the optional ability to install the files of a service in a machine.
@@ -25,7 +25,7 @@ const ArtifactsDir = "/opt/muster"
 // Artifact is a tar file, plain or compressed by gzip or zstd, or a single executable.
 type Artifact struct {
 	Machine  string   // the machine to install it in
-	Name     string   // directory below ArtifactsDir, valid for muster.CheckName; such as svc-1
+	Name     string   // directory below ArtifactsDir, valid for model.CheckName; such as svc-1
 	File     *os.File // read from its current offset
 	FileName string   // name for a single executable; default "app"
 	Unpacked int64    // limit of the unpacked size in bytes; default 4 GiB
@@ -35,9 +35,9 @@ type Artifact struct {
 // Validate returns an INVALID error that names the field, if no driver could install the artifact.
 func (a *Artifact) Validate() error {
 	if a.File == nil {
-		return muster.InvalidField("file", "it is missing")
+		return model.InvalidField("file", "it is missing")
 	}
-	return muster.CheckName("name", a.Name)
+	return model.CheckName("name", a.Name)
 }
 
 // Installed describes an artifact in a machine.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // State is the state of a machine or process.
@@ -46,11 +46,11 @@ type Spec struct {
 	Addr        string            `json:"addr"`                  // such as 10.213.0.2/24; empty: only loopback
 	Gateway     string            `json:"gateway"`               // the node's address in that network
 	// Volumes are volumes and host directories to mount. Only drivers with the ability Volumes support them.
-	Volumes []muster.VolumeMount `json:"volumes,omitempty"`
+	Volumes []model.VolumeMount `json:"volumes,omitempty"`
 	// DiskLimitMB limits what is written to its disk, in MiB; 0: no limit. Only drivers with the ability Disks support
 	// it.
 	DiskLimitMB int `json:"diskLimitMb,omitempty"`
-	// Entrypoint replaces that of an OCI image; see muster.ImageConfig.Run.
+	// Entrypoint replaces that of an OCI image; see model.ImageConfig.Run.
 	Entrypoint []string `json:"entrypoint,omitempty"`
 	// Idle keeps the entrypoint of an OCI image from running, unless it boots a system.
 	Idle bool `json:"idle,omitempty"`
@@ -76,7 +76,7 @@ type Status struct {
 	// With a damaged record, Spec has only Machine, Disk, Instance and Generation, taken from the machine's name.
 	Damage string `json:"damage,omitempty"`
 	// Capabilities is the bounding set of a running machine; empty: unknown.
-	Capabilities muster.CapabilitySet `json:"capabilities,omitempty"`
+	Capabilities model.CapabilitySet `json:"capabilities,omitempty"`
 	// Graceful reports that the machine should be stopped before it is removed, as containers expect.
 	Graceful bool `json:"graceful,omitempty"`
 }
@@ -115,6 +115,6 @@ type Mender interface {
 
 // Images is the optional ability to list the images of a host.
 type Images interface {
-	// Images returns the images that Launch can use, in the format of muster.ImageRef, sorted.
+	// Images returns the images that Launch can use, in the format of model.ImageRef, sorted.
 	Images(ctx context.Context) ([]string, error)
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // Leases is the optional ability to end a machine whose Spec has a Lease when that is not renewed, also while the agent
-// does not run. The machine is then Exited with the reason muster.LeaseExpired.
+// does not run. The machine is then Exited with the reason model.LeaseExpired.
 type Leases interface {
 	// LeaseClock returns the time since a fixed moment. It cannot be set, and advances while the host is suspended.
 	LeaseClock() time.Duration

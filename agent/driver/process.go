@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Processes is the optional ability to run processes in machines, beside their payloads. A process shares the
@@ -55,7 +55,7 @@ type ProcessEnvs interface {
 // ProcessRef identifies a process.
 type ProcessRef struct {
 	Machine string `json:"machine"`
-	Name    string `json:"name"` // unique in the machine, valid for muster.CheckName; such as svc-1
+	Name    string `json:"name"` // unique in the machine, valid for model.CheckName; such as svc-1
 }
 
 // String returns MACHINE/NAME.
@@ -78,7 +78,7 @@ type ProcessSpec struct {
 
 // Validate returns an INVALID error that names the field, if no driver could start the process.
 func (s *ProcessSpec) Validate() error {
-	if err := muster.CheckName("name", s.Name); err != nil {
+	if err := model.CheckName("name", s.Name); err != nil {
 		return err
 	}
 	return checkProgram(program{s.Command, s.Env, s.User, s.Dir})
@@ -94,17 +94,17 @@ type program struct {
 
 func checkProgram(p program) error {
 	if len(p.command) == 0 || p.command[0] == "" {
-		return muster.InvalidField("command", "it is empty; give the program to run, and its arguments")
+		return model.InvalidField("command", "it is empty; give the program to run, and its arguments")
 	}
 	words := Spec{Command: p.command, Env: p.env}
 	if err := words.validateText(); err != nil {
 		return err
 	}
 	if strings.ContainsAny(p.user, "\x00\n/ ") {
-		return muster.InvalidField("user", "%.80q is not a user; use a name or number, optionally with :GROUP", p.user)
+		return model.InvalidField("user", "%.80q is not a user; use a name or number, optionally with :GROUP", p.user)
 	}
 	if strings.ContainsRune(p.dir, 0) || p.dir != "" && !path.IsAbs(p.dir) {
-		return muster.InvalidField("dir", "%.80q is not an absolute path", p.dir)
+		return model.InvalidField("dir", "%.80q is not an absolute path", p.dir)
 	}
 	return nil
 }

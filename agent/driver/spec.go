@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 var (
@@ -20,35 +20,35 @@ var (
 func (s *Spec) Validate() error {
 	for field, name := range map[string]string{"machine": s.Machine, "disk": s.Disk} {
 		if !hostLabel.MatchString(name) {
-			return muster.InvalidField(field, "%.80q is not a valid name; use 1 to 63 of a-z, 0-9 and hyphens", name)
+			return model.InvalidField(field, "%.80q is not a valid name; use 1 to 63 of a-z, 0-9 and hyphens", name)
 		}
 	}
-	if err := muster.CheckName("hostname", s.Hostname); err != nil {
+	if err := model.CheckName("hostname", s.Hostname); err != nil {
 		return err
 	}
-	if err := muster.CheckImageName("image", s.Image); err != nil {
+	if err := model.CheckImageName("image", s.Image); err != nil {
 		return err
 	}
-	if _, err := muster.ParseCapabilities("capabilities", s.Capabilities); err != nil {
+	if _, err := model.ParseCapabilities("capabilities", s.Capabilities); err != nil {
 		return err
 	}
 	if s.ImageDigest != "" {
-		if err := muster.CheckDigest("imageDigest", s.ImageDigest); err != nil {
+		if err := model.CheckDigest("imageDigest", s.ImageDigest); err != nil {
 			return err
 		}
 	}
 	switch {
 	case s.CPUPercent < 1:
-		return muster.InvalidField("cpuPercent", "%d is below 1; use a percentage of a core, such as 25", s.CPUPercent)
-	case s.MemoryMB < 1 || s.MemoryMB > muster.MaxMemoryMB:
-		return muster.InvalidField("memoryMb", "%d is not between 1 and %d", s.MemoryMB, muster.MaxMemoryMB)
+		return model.InvalidField("cpuPercent", "%d is below 1; use a percentage of a core, such as 25", s.CPUPercent)
+	case s.MemoryMB < 1 || s.MemoryMB > model.MaxMemoryMB:
+		return model.InvalidField("memoryMb", "%d is not between 1 and %d", s.MemoryMB, model.MaxMemoryMB)
 	case len(s.Command) > 0 && s.Command[0] == "":
-		return muster.InvalidField("command", "its first word is empty; omit command to run the image's own")
+		return model.InvalidField("command", "its first word is empty; omit command to run the image's own")
 	}
-	if err := muster.CheckVolumeMounts("volumes", s.Volumes); err != nil {
+	if err := model.CheckVolumeMounts("volumes", s.Volumes); err != nil {
 		return err
 	}
-	if err := muster.CheckDiskLimit("diskLimitMb", s.DiskLimitMB); err != nil {
+	if err := model.CheckDiskLimit("diskLimitMb", s.DiskLimitMB); err != nil {
 		return err
 	}
 	return s.validateText()
@@ -57,16 +57,16 @@ func (s *Spec) Validate() error {
 func (s *Spec) validateText() error {
 	for _, word := range slices.Concat(s.Entrypoint, s.Command) {
 		if strings.ContainsRune(word, 0) {
-			return muster.InvalidField("command", "an argument contains a NUL byte")
+			return model.InvalidField("command", "an argument contains a NUL byte")
 		}
 	}
 	for name, value := range s.Env {
 		if !variable.MatchString(name) {
-			return muster.InvalidField("env",
+			return model.InvalidField("env",
 				"%.80q is not a variable name; use letters, digits and underscores, and no digit at the start", name)
 		}
 		if !utf8.ValidString(value) || strings.ContainsRune(value, 0) {
-			return muster.InvalidField("env", "the value of %s contains a NUL byte or is not valid UTF-8", name)
+			return model.InvalidField("env", "the value of %s contains a NUL byte or is not valid UTF-8", name)
 		}
 	}
 	_, _, err := s.Network()
@@ -81,12 +81,12 @@ func (s *Spec) Network() (netip.Prefix, netip.Addr, error) {
 	}
 	addr, err := netip.ParsePrefix(s.Addr)
 	if err != nil || !addr.Addr().Is4() {
-		return netip.Prefix{}, netip.Addr{}, muster.InvalidField("addr",
+		return netip.Prefix{}, netip.Addr{}, model.InvalidField("addr",
 			"%.80q is not an IPv4 address with a prefix length, such as 10.213.0.2/24", s.Addr)
 	}
 	gateway, err := netip.ParseAddr(s.Gateway)
 	if err != nil || !addr.Contains(gateway) || gateway == addr.Addr() {
-		return netip.Prefix{}, netip.Addr{}, muster.InvalidField("gateway",
+		return netip.Prefix{}, netip.Addr{}, model.InvalidField("gateway",
 			"%.80q is not another address of %s", s.Gateway, addr.Masked())
 	}
 	return addr, gateway, nil
@@ -94,7 +94,7 @@ func (s *Spec) Network() (netip.Prefix, netip.Addr, error) {
 
 // Uses reports whether the machine mounts a volume.
 func (s *Spec) Uses(volume string) bool {
-	return slices.ContainsFunc(s.Volumes, func(m muster.VolumeMount) bool { return m.Name == volume })
+	return slices.ContainsFunc(s.Volumes, func(m model.VolumeMount) bool { return m.Name == volume })
 }
 
 // Predecessor returns the machine whose disk spec takes over, or nil if spec gets a new disk. It returns ErrExists if

@@ -11,9 +11,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/hollow"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -82,7 +82,7 @@ func TestDriver_Refuses(t *testing.T) {
 	if _, err := d.Launch(t.Context(), spec("c-i-1", 1)); !errors.Is(err, driver.ErrNoImage) {
 		t.Errorf("an image that it lacks: %v", err)
 	}
-	if _, err := d.Launch(t.Context(), driver.Spec{Machine: "NO"}); muster.CodeOf(err) != muster.Invalid {
+	if _, err := d.Launch(t.Context(), driver.Spec{Machine: "NO"}); model.CodeOf(err) != model.Invalid {
 		t.Errorf("a bad specification: %v", err)
 	}
 	if images, err := d.Images(t.Context()); err != nil || len(images) != 1 || images[0] != "debian" {

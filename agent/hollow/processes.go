@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // StartProcess adds a running process to a machine. It runs until it is stopped or its machine ends.
@@ -20,7 +20,7 @@ func (d *Driver) StartProcess(_ context.Context, spec driver.ProcessSpec) (drive
 	case m == nil:
 		return driver.ProcessStatus{}, fmt.Errorf("%w: %s", driver.ErrNotFound, spec.Machine)
 	case m.at(now).State != driver.Running:
-		return driver.ProcessStatus{}, muster.Errorf(muster.Conflict, "machine %s does not run", spec.Machine)
+		return driver.ProcessStatus{}, model.Errorf(model.Conflict, "machine %s does not run", spec.Machine)
 	case m.processes[spec.Name].State == driver.Running:
 		return driver.ProcessStatus{}, fmt.Errorf("%w: %s", driver.ErrExists, spec.ProcessRef)
 	case m.processes == nil:

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Volumes returns the names of the volumes that machines were launched with.
@@ -34,10 +34,10 @@ func (d *Driver) RemoveVolume(_ context.Context, name string) error {
 func (d *Driver) HostPaths() []string { return nil }
 
 // mountLocked adds the volumes of a machine. FORBIDDEN: it mounts a host path.
-func (d *Driver) mountLocked(mounts []muster.VolumeMount) error {
+func (d *Driver) mountLocked(mounts []model.VolumeMount) error {
 	for _, m := range mounts {
 		if m.HostPath != "" {
-			return muster.Errorf(muster.Forbidden, "a hollow node has no host path %s: use a named volume", m.HostPath)
+			return model.Errorf(model.Forbidden, "a hollow node has no host path %s: use a named volume", m.HostPath)
 		}
 	}
 	for _, m := range mounts {

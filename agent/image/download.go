@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // firstPause is the pause after the first failure. It doubles until data arrives again.
@@ -30,9 +30,9 @@ func (p *Puller) download(ctx context.Context, part *os.File, digest string) (re
 			return resumed, nil
 		case ctx.Err() != nil:
 			return resumed, ctx.Err()
-		case offset > 0 && muster.CodeOf(err) == muster.Invalid:
+		case offset > 0 && model.CodeOf(err) == model.Invalid:
 			return resumed, nil // no data follows; unpacking verifies that the archive is complete
-		case muster.CodeOf(err) != muster.Unavailable:
+		case model.CodeOf(err) != model.Unavailable:
 			return resumed, err
 		}
 		if n > 0 {
@@ -62,7 +62,7 @@ func (p *Puller) more(ctx context.Context, part *os.File, digest string, offset 
 	}
 	defer body.Close()
 	if limit := p.o.Limits.WithDefaults().Upload; size > limit {
-		return 0, muster.Errorf(muster.Limit,
+		return 0, model.Errorf(model.Limit,
 			"its archive has %d bytes, and this node accepts at most %d: raise --max-image-upload of the agent",
 			size, limit)
 	}
@@ -88,5 +88,5 @@ func (p *Puller) more(ctx context.Context, part *os.File, digest string, offset 
 }
 
 func broken(has, size int64, err error) error {
-	return &muster.Error{Code: muster.Unavailable, Message: fmt.Sprintf("the connection ended after %d of %d bytes: %v", has, size, err), Err: err}
+	return &model.Error{Code: model.Unavailable, Message: fmt.Sprintf("the connection ended after %d of %d bytes: %v", has, size, err), Err: err}
 }

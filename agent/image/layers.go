@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/archive"
+	"github.com/muster-cloud/muster/model"
 )
 
 // The layers of all OCI images are in one directory, each named by the hex digits of its digest. In place of a tree, an
@@ -48,17 +48,17 @@ func isManifest(part *os.File) bool {
 }
 
 // platformOf returns the image for this node from a manifest.
-func platformOf(part *os.File, digest string) (*muster.ImagePlatform, error) {
-	var m muster.ImageManifest
+func platformOf(part *os.File, digest string) (*model.ImagePlatform, error) {
+	var m model.ImageManifest
 	if err := json.NewDecoder(io.NewSectionReader(part, 0, maxManifest)).Decode(&m); err != nil || m.Digest != digest {
 		return nil, &mismatch{"its manifest on the server is damaged: pull or import the image again"}
 	}
 	p := m.Platform(runtime.GOARCH)
 	if p == nil {
-		return nil, muster.Errorf(muster.Invalid, "the server does not have it for %s: pull it again", runtime.GOARCH)
+		return nil, model.Errorf(model.Invalid, "the server does not have it for %s: pull it again", runtime.GOARCH)
 	}
 	for _, l := range p.Layers {
-		if err := muster.CheckDigest("layer", l.Digest); err != nil {
+		if err := model.CheckDigest("layer", l.Digest); err != nil {
 			return nil, err
 		}
 	}
@@ -70,7 +70,7 @@ func (p *Puller) assemble(ctx context.Context, part *os.File, img Image) (err er
 	if img.OCI, err = platformOf(part, img.Digest); err != nil {
 		return err
 	}
-	var sum muster.ImageLayer
+	var sum model.ImageLayer
 	for _, l := range img.OCI.Layers {
 		sum.Size, sum.Unpacked, sum.Entries = sum.Size+l.Size, sum.Unpacked+l.Unpacked, sum.Entries+l.Entries
 	}
@@ -99,7 +99,7 @@ func (p *Puller) assemble(ctx context.Context, part *os.File, img Image) (err er
 }
 
 // link creates the directory of an image with the links to its layers, which protects these from removal.
-func (p *Puller) link(dir string, layers []muster.ImageLayer) error {
+func (p *Puller) link(dir string, layers []model.ImageLayer) error {
 	p.layers.Lock()
 	defer p.layers.Unlock()
 	tree := filepath.Join(dir, treeName)
@@ -114,7 +114,7 @@ func (p *Puller) link(dir string, layers []muster.ImageLayer) error {
 }
 
 // lower returns the option lowerdir of overlayfs. That refuses a layer twice, and only the upper one has an effect.
-func (s *Store) lower(layers []muster.ImageLayer) string {
+func (s *Store) lower(layers []model.ImageLayer) string {
 	var names []string
 	seen := map[string]bool{}
 	for n, l := range slices.Backward(layers) {

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/distro"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Minimal is the name of the image that BuildMinimal creates.
@@ -68,7 +68,7 @@ func FindBusybox(path string) (string, error) {
 	if path == "" {
 		found, err := exec.LookPath("busybox")
 		if err != nil {
-			return "", muster.Errorf(muster.Unavailable, "no busybox in PATH: %s", remedy)
+			return "", model.Errorf(model.Unavailable, "no busybox in PATH: %s", remedy)
 		}
 		path = found
 	}
@@ -78,11 +78,11 @@ func FindBusybox(path string) (string, error) {
 	}
 	f, err := elf.Open(path)
 	if err != nil {
-		return "", muster.Errorf(muster.Invalid, "%s is not a busybox program: %w: %s", path, err, remedy)
+		return "", model.Errorf(model.Invalid, "%s is not a busybox program: %w: %s", path, err, remedy)
 	}
 	defer f.Close()
 	if slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
-		return "", muster.Errorf(muster.Invalid, "%s is linked dynamically: %s", path, remedy)
+		return "", model.Errorf(model.Invalid, "%s is linked dynamically: %s", path, remedy)
 	}
 	return path, nil
 }

@@ -17,9 +17,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/archive"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Images from a server are in a directory that only root can enter, because they may contain set-UID programs. Each has
@@ -101,7 +101,7 @@ func (p *Puller) Has(digest string) bool {
 // calls for the same digest share one download. An error is final and leaves no files: the server does not have the
 // image, the archive is damaged, or the disk is full.
 func (p *Puller) Pull(ctx context.Context, name, digest string) error {
-	if err := muster.CheckDigest("imageDigest", digest); err != nil {
+	if err := model.CheckDigest("imageDigest", digest); err != nil {
 		return err
 	}
 	p.once.Do(p.sweep)
@@ -216,7 +216,7 @@ func (p *Puller) try(ctx context.Context, path, digest string, use func(*os.File
 // full adds the next step to the error of a full disk.
 func full(err error, dir string) error {
 	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"%w: free some space on the disk of %s, then start the instance again", err, dir)
 	}
 	return err
@@ -301,7 +301,7 @@ func (s *Store) Resolve(name, digest string) (Image, error) {
 	if digest == "" {
 		return s.Find(name)
 	}
-	if err := muster.CheckDigest("imageDigest", digest); err != nil {
+	if err := model.CheckDigest("imageDigest", digest); err != nil {
 		return Image{}, err
 	}
 	at := filepath.Join(s.pulled(), hexOf(digest))
@@ -333,7 +333,7 @@ func (s *Store) Pulled() ([]Image, error) {
 	var images []Image
 	for _, entry := range entries {
 		digest := hexPrefix + entry.Name()
-		if muster.CheckDigest("digest", digest) != nil {
+		if model.CheckDigest("digest", digest) != nil {
 			continue
 		}
 		img, err := s.Resolve("", digest)

@@ -18,10 +18,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/archive"
+	"github.com/muster-cloud/muster/model"
 )
 
 // origin is a server's archives, with a connection that can be cut.
@@ -41,9 +41,9 @@ func (o *origin) OpenImage(_ context.Context, digest string, offset int64) (io.R
 	data, ok := o.archives[digest]
 	switch {
 	case !ok:
-		return nil, 0, muster.Errorf(muster.NotFound, "the server has no archive with the digest %s", digest)
+		return nil, 0, model.Errorf(model.NotFound, "the server has no archive with the digest %s", digest)
 	case offset >= int64(len(data)):
-		return nil, 0, muster.Errorf(muster.Invalid, "answered 416")
+		return nil, 0, model.Errorf(model.Invalid, "answered 416")
 	}
 	body := io.Reader(bytes.NewReader(data[offset:]))
 	if o.cut != nil {
@@ -148,7 +148,7 @@ func TestPuller_Pulls(t *testing.T) {
 }
 
 func TestPuller_GoesOnWhereItWas(t *testing.T) {
-	refused := muster.Errorf(muster.Unavailable, "connection refused")
+	refused := model.Errorf(model.Unavailable, "connection refused")
 	half := func(_ int, body []byte) (io.Reader, error) {
 		return io.MultiReader(bytes.NewReader(body[:len(body)/2]), iotest.ErrReader(io.ErrUnexpectedEOF)), nil
 	}
@@ -295,7 +295,7 @@ func TestPuller_RefusesForGood(t *testing.T) {
 			}
 		})
 	}
-	if err := puller(t.TempDir(), &origin{}).Pull(t.Context(), "web", "sha256:../../x"); muster.CodeOf(err) != muster.Invalid {
+	if err := puller(t.TempDir(), &origin{}).Pull(t.Context(), "web", "sha256:../../x"); model.CodeOf(err) != model.Invalid {
 		t.Errorf("a digest that is none: %v", err)
 	}
 }
@@ -324,7 +324,7 @@ func TestPuller_AFullDiskLeavesNothing(t *testing.T) {
 	for size, what := range map[int]string{8 << 20: "its archive", 3 << 20: "its tree"} {
 		digest := from.add(t, "a", size)
 		err := puller(dir, from).Pull(t.Context(), "web", digest)
-		if muster.CodeOf(err) != muster.Unavailable || !strings.Contains(err.Error(), "free some space") {
+		if model.CodeOf(err) != model.Unavailable || !strings.Contains(err.Error(), "free some space") {
 			t.Errorf("no room for %s: %v", what, err)
 		}
 		checkEntries(t, filepath.Join(dir, ".pulled"))

@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/renameio/v2"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Image is a base image.
@@ -34,8 +34,8 @@ type Image struct {
 	Created time.Time `json:"created"`
 	// OCI describes an OCI image; nil: the image is a file tree. Path then has links to its layers, and Lower lists
 	// these as the option lowerdir of overlayfs.
-	OCI   *muster.ImagePlatform `json:"oci,omitempty"`
-	Lower string                `json:"lower,omitempty"`
+	OCI   *model.ImagePlatform `json:"oci,omitempty"`
+	Lower string               `json:"lower,omitempty"`
 }
 
 // Store is a directory of images. NAME is the root directory of an image of the node, and NAME.json its metadata.
@@ -58,7 +58,7 @@ func (s *Store) List() ([]Image, error) {
 	}
 	var images []Image
 	for _, entry := range entries {
-		if !entry.IsDir() || strings.HasSuffix(entry.Name(), ".json") || muster.CheckName("image", entry.Name()) != nil {
+		if !entry.IsDir() || strings.HasSuffix(entry.Name(), ".json") || model.CheckName("image", entry.Name()) != nil {
 			continue
 		}
 		img, err := s.Find(entry.Name())
@@ -79,7 +79,7 @@ func (s *Store) Path(name string) (string, error) {
 
 // Find returns an image of the node. driver.ErrNoImage: there is none of that name.
 func (s *Store) Find(name string) (Image, error) {
-	if err := muster.CheckName("image", name); err != nil {
+	if err := model.CheckName("image", name); err != nil {
 		return Image{}, err
 	}
 	img := Image{Name: name, Path: filepath.Join(s.dir, name)}
@@ -101,7 +101,7 @@ func (s *Store) Find(name string) (Image, error) {
 // look determines the init of the image.
 func (img *Image) look() {
 	if img.OCI != nil {
-		img.Boot = slices.ContainsFunc(img.OCI.Layers, func(l muster.ImageLayer) bool { return l.Systemd })
+		img.Boot = slices.ContainsFunc(img.OCI.Layers, func(l model.ImageLayer) bool { return l.Systemd })
 		return
 	}
 	img.Boot = exists(img.Path, "usr/lib/systemd/systemd") || exists(img.Path, "lib/systemd/systemd")
@@ -160,7 +160,7 @@ func (s *Store) publish(tmp string, img Image) (Image, error) {
 }
 
 func alreadyThere(img Image) error {
-	return muster.Errorf(muster.AlreadyExists,
+	return model.Errorf(model.AlreadyExists,
 		"image %s already exists in %s; images cannot be changed: remove it first, when no instance uses it",
 		img.Name, img.Path)
 }

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestStore_BuildMinimal(t *testing.T) {
@@ -40,7 +40,7 @@ func TestStore_BuildMinimal(t *testing.T) {
 	if path, err := store.Path(image.Minimal); err != nil || path != made.Path {
 		t.Errorf("its path is %q, %v, want %q", path, err, made.Path)
 	}
-	if _, err := store.BuildMinimal(t.Context(), ""); muster.CodeOf(err) != muster.AlreadyExists {
+	if _, err := store.BuildMinimal(t.Context(), ""); model.CodeOf(err) != model.AlreadyExists {
 		t.Errorf("built again: %v, want ALREADY_EXISTS", err)
 	}
 	checkEntries(t, dir, "minimal", "minimal.json")
@@ -111,7 +111,7 @@ func TestStore_FindRefuses(t *testing.T) {
 		t.Errorf("find: %v, want ErrNoImage", err)
 	}
 	for _, name := range []string{"", "..", "a/b", ".hidden", strings.Repeat("x", 300), "a\x00"} {
-		if _, err := store.Find(name); muster.CodeOf(err) != muster.Invalid {
+		if _, err := store.Find(name); model.CodeOf(err) != model.Invalid {
 			t.Errorf("find %.10q: %v, want INVALID", name, err)
 		}
 	}

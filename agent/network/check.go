@@ -8,7 +8,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Check returns CONFLICT if the subnet overlaps a route of the node, and names that route. It ignores default routes,
@@ -32,7 +32,7 @@ func (n *Network) Check(subnet netip.Prefix) error {
 			continue
 		}
 		if dst, ok := destination(route); ok && dst.Overlaps(subnet) {
-			return muster.Errorf(muster.Conflict, "the network %s of this node's instances overlaps its route %s: %s",
+			return model.Errorf(model.Conflict, "the network %s of this node's instances overlaps its route %s: %s",
 				subnet, describe(dst, route), remedy(route))
 		}
 	}

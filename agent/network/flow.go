@@ -8,7 +8,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // The kernel applies NAT rules only to the first packet of a flow and treats the others like it. A UDP flow lasts as
@@ -52,7 +52,7 @@ func isDatagramTo(flow *netlink.ConntrackFlow, port int) bool {
 // missedBy returns filters for the UDP flows that began before the rules for these publications were added.
 func missedBy(all []Publication) (filters []netlink.CustomConntrackFilter) {
 	for _, p := range all {
-		if p.Protocol == muster.UDP {
+		if p.Protocol == model.UDP {
 			filters = append(filters, missedFlows(p))
 		}
 	}

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/model"
 )
 
 // talker sends datagrams from one port all the time, as clients of syslog, statsd or WireGuard do. The kernel applies the
@@ -80,7 +80,7 @@ func TestNetwork_FlowsFollowTheRules(t *testing.T) {
 	early, here := talker(t, other, nodeAddr+":30053"), talker(t, "", "127.0.0.1:30053")
 	wantAnswer("before the port is published", early, "")
 	wantAnswer("before the port is published, on the node", here, "")
-	publish(t, p, "svc-1", muster.UDP, 30053, "10.99.7.2:8080")
+	publish(t, p, "svc-1", model.UDP, 30053, "10.99.7.2:8080")
 	wantAnswer("once the port is published", early, a+" "+otherAddr)
 	wantAnswer("once the port is published, on the node", here, a+" 10.99.7.1")
 

@@ -14,9 +14,9 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/internal/test/isolate"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestMain(m *testing.M) { os.Exit(isolate.Run(m, isolate.Options{})) }
@@ -215,7 +215,7 @@ func TestNetwork_RefusesWhatARouteCovers(t *testing.T) {
 			}
 			continue
 		}
-		if muster.CodeOf(err) != muster.Conflict || !strings.Contains(err.Error(), "its route "+route+":") {
+		if model.CodeOf(err) != model.Conflict || !strings.Contains(err.Error(), "its route "+route+":") {
 			t.Errorf("%s: %v, want CONFLICT naming %q", subnet, err, route)
 		}
 		if told := strings.Contains(err.Error(), "muster doctor --remove-leftovers"); told != strings.HasSuffix(route, left.Name) {
@@ -223,7 +223,7 @@ func TestNetwork_RefusesWhatARouteCovers(t *testing.T) {
 		}
 	}
 	err = n.Add(prefix, netip.MustParsePrefix("10.50.3.2/24"), netip.MustParseAddr("10.50.3.1"))
-	if muster.CodeOf(err) != muster.Conflict {
+	if model.CodeOf(err) != model.Conflict {
 		t.Errorf("add: %v, want CONFLICT", err)
 	}
 	if got := links(t); !slices.Equal(got, []string{other.Name, left.Name}) {

@@ -9,19 +9,19 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // PublisherOptions configures a Publisher. The zero value works.
 type PublisherOptions struct {
-	From, To int          // range of node ports, inclusive; default muster.DefaultPortFrom to muster.DefaultPortTo
+	From, To int          // range of node ports, inclusive; default model.DefaultPortFrom to model.DefaultPortTo
 	Logger   *slog.Logger // default: none
 }
 
 // Publication forwards a port of the node to a port of an instance.
 type Publication struct {
 	Owner    string // ID of the service, such as svc-1; at most 63 bytes
-	Protocol muster.PortProtocol
+	Protocol model.PortProtocol
 	Port     int            // of the node, at each of its addresses and on its loopback
 	To       netip.AddrPort // address and port of the instance; IPv4
 	// At is the node's address at which other hosts reach the port; zero: all of its addresses. At a loopback address,
@@ -34,7 +34,7 @@ type Publication struct {
 
 // gate identifies a publication: each protocol and port of the node has at most one.
 type gate struct {
-	protocol muster.PortProtocol
+	protocol model.PortProtocol
 	port     int
 }
 
@@ -73,7 +73,7 @@ type published struct {
 // NewPublisher returns a publisher for the instances of a network. It changes nothing on the node.
 func NewPublisher(n *Network, o PublisherOptions) *Publisher {
 	if o.From == 0 {
-		o.From, o.To = muster.DefaultPortFrom, muster.DefaultPortTo
+		o.From, o.To = model.DefaultPortFrom, model.DefaultPortTo
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -134,7 +134,7 @@ func (p *published) refuse(want Publication) error {
 	if p == nil || p.Owner == want.Owner {
 		return nil
 	}
-	return muster.Errorf(muster.Conflict,
+	return model.Errorf(model.Conflict,
 		"port %s of this node is forwarded to %s: choose another port, or omit it to get a free one", p.gate(), p.Owner)
 }
 
@@ -142,18 +142,18 @@ func (p Publication) validate() error {
 	targets := p.targets()
 	invalid := slices.IndexFunc(targets, func(to netip.AddrPort) bool { return !to.Addr().Is4() || to.Port() == 0 })
 	switch {
-	case p.Owner == "" || len(p.Owner) > muster.MaxNameBytes:
-		return muster.InvalidField("owner", "%.80q is not a valid owner", p.Owner)
-	case p.Protocol != muster.TCP && p.Protocol != muster.UDP:
-		return muster.InvalidField("protocol", "%q is not supported; use TCP or UDP", p.Protocol)
+	case p.Owner == "" || len(p.Owner) > model.MaxNameBytes:
+		return model.InvalidField("owner", "%.80q is not a valid owner", p.Owner)
+	case p.Protocol != model.TCP && p.Protocol != model.UDP:
+		return model.InvalidField("protocol", "%q is not supported; use TCP or UDP", p.Protocol)
 	case p.Port < 0 || p.Port > 65535:
-		return muster.InvalidField("port", "%d is not between 1 and 65535", p.Port)
+		return model.InvalidField("port", "%d is not between 1 and 65535", p.Port)
 	case invalid >= 0:
-		return muster.InvalidField("to", "%s is not an IPv4 address with a port", targets[invalid])
+		return model.InvalidField("to", "%s is not an IPv4 address with a port", targets[invalid])
 	case len(targets) > buckets || slices.Contains(targets[1:], p.To):
-		return muster.InvalidField("also", "it has the first target again, or more than %d others", buckets-1)
+		return model.InvalidField("also", "it has the first target again, or more than %d others", buckets-1)
 	case p.At.IsValid() && (!p.At.Is4() || !p.At.IsLoopback() && !isLocal(p.At)):
-		return muster.Errorf(muster.Invalid,
+		return model.Errorf(model.Invalid,
 			"%s is not an IPv4 address of this node; add it to the node, or deploy with another address", p.At)
 	}
 	return nil
@@ -216,7 +216,7 @@ func (p *Publisher) ownLocked(want Publication) *published {
 }
 
 // chooseLocked binds the next free port of the range and returns it with its socket.
-func (p *Publisher) chooseLocked(protocol muster.PortProtocol) (port, held int, err error) {
+func (p *Publisher) chooseLocked(protocol model.PortProtocol) (port, held int, err error) {
 	size := p.o.To - p.o.From + 1
 	for i := range size {
 		port := p.o.From + (max(p.last+1, p.o.From)-p.o.From+i)%size
@@ -225,7 +225,7 @@ func (p *Publisher) chooseLocked(protocol muster.PortProtocol) (port, held int, 
 			continue
 		}
 		held, err := hold(g)
-		if muster.CodeOf(err) == muster.Conflict {
+		if model.CodeOf(err) == model.Conflict {
 			continue
 		}
 		if err != nil {
@@ -234,7 +234,7 @@ func (p *Publisher) chooseLocked(protocol muster.PortProtocol) (port, held int, 
 		p.last = port
 		return port, held, nil
 	}
-	return 0, -1, muster.Errorf(muster.NoCapacity, "no port from %d to %d is free for %s on this node: remove services that do not need a node port, or configure a larger range", p.o.From, p.o.To, protocol)
+	return 0, -1, model.Errorf(model.NoCapacity, "no port from %d to %d is free for %s on this node: remove services that do not need a node port, or configure a larger range", p.o.From, p.o.To, protocol)
 }
 
 // Withdraw removes the publications of an owner. It is no error if there are none.

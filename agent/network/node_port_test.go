@@ -16,8 +16,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/model"
 )
 
 // nodeAddr is the node's own address, on a wire to another host.
@@ -114,7 +114,7 @@ func ask(t *testing.T, from, protocol, addr string) (answer string, err error) {
 	return strings.TrimSpace(answer), err
 }
 
-func publish(t *testing.T, p *network.Publisher, owner string, protocol muster.PortProtocol, port int, to string) network.Publication {
+func publish(t *testing.T, p *network.Publisher, owner string, protocol model.PortProtocol, port int, to string) network.Publication {
 	t.Helper()
 	got, err := p.Publish(network.Publication{Owner: owner, Protocol: protocol, Port: port, To: netip.MustParseAddrPort(to)})
 	if err != nil {
@@ -160,8 +160,8 @@ func everywhere(t *testing.T) {
 	echo(t, a, "10.99.7.2:8080")
 	p := network.NewPublisher(n, network.PublisherOptions{})
 	defer p.Close()
-	publish(t, p, "svc-1", muster.TCP, 30080, "10.99.7.2:8080")
-	publish(t, p, "svc-1", muster.UDP, 30053, "10.99.7.2:8080")
+	publish(t, p, "svc-1", model.TCP, 30080, "10.99.7.2:8080")
+	publish(t, p, "svc-1", model.UDP, 30053, "10.99.7.2:8080")
 	for _, c := range []struct{ from, at, seen string }{
 		{"", nodeAddr, nodeAddr},
 		{"", "127.0.0.1", "10.99.7.1"},
@@ -206,7 +206,7 @@ func TestPublisher_LoopbackIsTheNodesOwn(t *testing.T) {
 	wire(t, prefix+"-other")
 	p := network.NewPublisher(n, network.PublisherOptions{})
 	defer p.Close()
-	publish(t, p, "svc-1", muster.TCP, 30080, "10.99.7.2:8080")
+	publish(t, p, "svc-1", model.TCP, 30080, "10.99.7.2:8080")
 	echo(t, "", "127.0.0.1:9999") // of the node
 	within(t, a, func() error {
 		// Root of a machine cannot, but one that could send to the bridge what it likes would route so.
@@ -234,29 +234,29 @@ func TestPublisher_GivesOutAndRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	refused := func(owner string, port int, code muster.Code, message string) {
+	refused := func(owner string, port int, code model.Code, message string) {
 		t.Helper()
-		_, err := p.Publish(network.Publication{Owner: owner, Protocol: muster.TCP, Port: port, To: netip.MustParseAddrPort("10.99.7.2:1")})
-		if muster.CodeOf(err) != code || !strings.Contains(err.Error(), message) {
+		_, err := p.Publish(network.Publication{Owner: owner, Protocol: model.TCP, Port: port, To: netip.MustParseAddrPort("10.99.7.2:1")})
+		if model.CodeOf(err) != code || !strings.Contains(err.Error(), message) {
 			t.Errorf("%s at %d: %v, want %s saying %q", owner, port, err, code, message)
 		}
 	}
 	var ports []int
 	for _, owner := range []string{"svc-1", "svc-2", "svc-3"} {
-		ports = append(ports, publish(t, p, owner, muster.TCP, 0, "10.99.7.2:1").Port)
+		ports = append(ports, publish(t, p, owner, model.TCP, 0, "10.99.7.2:1").Port)
 	}
 	if !slices.Equal(ports, []int{30010, 30012, 30013}) {
 		t.Errorf("given out: %v", ports)
 	}
-	refused("svc-4", 0, muster.NoCapacity, "no port from 30010 to 30013")
-	refused("svc-4", 30012, muster.Conflict, "port 30012/TCP of this node is forwarded to svc-2")
-	refused("svc-4", 30011, muster.Conflict, "a process on this node uses port 30011/TCP")
-	refused("", 30014, muster.Invalid, "is not a valid owner")
-	refused("svc-4", 65536, muster.Invalid, "65536")
-	if again := publish(t, p, "svc-2", muster.TCP, 0, "10.99.7.2:2"); again.Port != 30012 || again.To.Port() != 2 {
+	refused("svc-4", 0, model.NoCapacity, "no port from 30010 to 30013")
+	refused("svc-4", 30012, model.Conflict, "port 30012/TCP of this node is forwarded to svc-2")
+	refused("svc-4", 30011, model.Conflict, "a process on this node uses port 30011/TCP")
+	refused("", 30014, model.Invalid, "is not a valid owner")
+	refused("svc-4", 65536, model.Invalid, "65536")
+	if again := publish(t, p, "svc-2", model.TCP, 0, "10.99.7.2:2"); again.Port != 30012 || again.To.Port() != 2 {
 		t.Errorf("asked again: %+v", again)
 	}
-	publish(t, p, "svc-4", muster.UDP, 30012, "10.99.7.2:1") // another protocol is another port
+	publish(t, p, "svc-4", model.UDP, 30012, "10.99.7.2:1") // another protocol is another port
 	if listener, err := net.Listen("tcp", ":30012"); err == nil {
 		t.Error("a process of the node gets a port that is published")
 		listener.Close()
@@ -270,10 +270,10 @@ func TestPublisher_GivesOutAndRefuses(t *testing.T) {
 	} else {
 		listener.Close()
 	}
-	if moved := publish(t, p, "svc-1", muster.TCP, 30012, "10.99.7.2:1"); moved.Port != 30012 {
+	if moved := publish(t, p, "svc-1", model.TCP, 30012, "10.99.7.2:1"); moved.Port != 30012 {
 		t.Errorf("moved: %+v", moved)
 	}
-	if got := publish(t, p, "svc-5", muster.TCP, 0, "10.99.7.2:1"); got.Port != 30010 {
+	if got := publish(t, p, "svc-5", model.TCP, 0, "10.99.7.2:1"); got.Port != 30010 {
 		t.Errorf("what svc-1 left is not given out: %+v", got)
 	}
 	if err := p.Keep(nil); err != nil {
@@ -292,8 +292,8 @@ func TestPublisher_IsTakenOver(t *testing.T) {
 	wire(t, prefix+"-other")
 	echo(t, prefix, "10.99.7.2:8080")
 	p := network.NewPublisher(n, network.PublisherOptions{})
-	first := publish(t, p, "svc-1", muster.TCP, 0, "10.99.7.2:8080")
-	publish(t, p, "svc-2", muster.UDP, 30999, "10.99.7.2:8080")
+	first := publish(t, p, "svc-1", model.TCP, 0, "10.99.7.2:8080")
+	publish(t, p, "svc-2", model.UDP, 30999, "10.99.7.2:8080")
 	before, err := p.List()
 	if err := errors.Join(err, p.Close(), p.Close()); err != nil {
 		t.Fatal(err)
@@ -307,7 +307,7 @@ func TestPublisher_IsTakenOver(t *testing.T) {
 	if err != nil || !slices.Equal(before, after) {
 		t.Errorf("taken over: %v, %v, want %v", after, err, before)
 	}
-	if again := publish(t, next, "svc-1", muster.TCP, 0, "10.99.7.2:8080"); again != first {
+	if again := publish(t, next, "svc-1", model.TCP, 0, "10.99.7.2:8080"); again != first {
 		t.Errorf("asked again: %+v, want %+v", again, first)
 	}
 	if err := next.Keep([]string{"svc-1"}); err != nil {
@@ -328,15 +328,15 @@ func TestPublisher_IsTakenOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	// What is published holds again after everything was gone, as when all machines were stopped.
-	publish(t, next, "svc-1", muster.TCP, first.Port, "10.99.7.2:8080")
-	publish(t, next, "svc-2", muster.TCP, 30998, "10.99.7.2:8080")
+	publish(t, next, "svc-1", model.TCP, first.Port, "10.99.7.2:8080")
+	publish(t, next, "svc-2", model.TCP, 30998, "10.99.7.2:8080")
 	remove(t, n, prefix)
 	if err := n.Clear(); err != nil || portTables(t) != "" {
 		t.Errorf("with the bridge its table should have gone: %v, %s", err, portTables(t))
 	}
 	add(t, n, prefix, "10.99.7.2/24")
 	echo(t, prefix, "10.99.7.2:8080")
-	publish(t, next, "svc-1", muster.TCP, first.Port, "10.99.7.2:8080")
+	publish(t, next, "svc-1", model.TCP, first.Port, "10.99.7.2:8080")
 	for _, port := range []int{first.Port, 30998} {
 		if got, err := ask(t, "", "tcp", fmt.Sprintf("127.0.0.1:%d", port)); err != nil || !strings.HasPrefix(got, prefix) {
 			t.Errorf("port %d after everything was gone: %q, %v", port, got, err)
@@ -349,8 +349,8 @@ func TestPublisher_IsTakenOver(t *testing.T) {
 	if err := n.Clear(); err != nil {
 		t.Fatal(err)
 	}
-	_, err = next.Publish(network.Publication{Owner: "svc-1", Protocol: muster.TCP, To: netip.MustParseAddrPort("10.99.7.2:1")})
-	if muster.CodeOf(err) != muster.Conflict || portTables(t) != "" {
+	_, err = next.Publish(network.Publication{Owner: "svc-1", Protocol: model.TCP, To: netip.MustParseAddrPort("10.99.7.2:1")})
+	if model.CodeOf(err) != model.Conflict || portTables(t) != "" {
 		t.Errorf("without a machine: %v, %s", err, portTables(t))
 	}
 }

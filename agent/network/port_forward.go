@@ -16,7 +16,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Registers of the rule that looks up a port. The key, protocol and port, and the result, address and port, begin at
@@ -54,7 +54,7 @@ func (n *Network) forwardPorts(all, gone []Publication, more bool) error {
 			return err
 		}
 		if !there {
-			return muster.Errorf(muster.Conflict, "no instance runs on this node that a port could be forwarded to: start the instance first")
+			return model.Errorf(model.Conflict, "no instance runs on this node that a port could be forwarded to: start the instance first")
 		}
 	}
 	before := n.want
@@ -74,7 +74,7 @@ func (n *Network) forwardPorts(all, gone []Publication, more bool) error {
 	for _, p := range gone {
 		// If the port stays, queuePorts has removed the flows to targets that it no longer has.
 		stays := slices.ContainsFunc(all, func(other Publication) bool { return other.gate() == p.gate() })
-		if p.Protocol == muster.UDP && !stays {
+		if p.Protocol == model.UDP && !stays {
 			ended = append(ended, forwardedFlows(p))
 		}
 	}
@@ -154,8 +154,8 @@ func keys(all []nftables.SetElement) []nftables.SetElement {
 	return all
 }
 
-func protocolNumber(p muster.PortProtocol) byte {
-	if p == muster.UDP {
+func protocolNumber(p model.PortProtocol) byte {
+	if p == model.UDP {
 		return unix.IPPROTO_UDP
 	}
 	return unix.IPPROTO_TCP
@@ -200,10 +200,10 @@ func publicationOf(e nftables.SetElement) (Publication, bool) {
 		return Publication{}, false
 	}
 	e.Key = e.Key[len(e.Key)-8:] // without a bucket
-	p := Publication{Protocol: muster.TCP, Port: int(binary.BigEndian.Uint16(e.Key[4:]))}
+	p := Publication{Protocol: model.TCP, Port: int(binary.BigEndian.Uint16(e.Key[4:]))}
 	p.readComment(e.Comment)
 	if e.Key[0] == unix.IPPROTO_UDP {
-		p.Protocol = muster.UDP
+		p.Protocol = model.UDP
 	}
 	p.To = netip.AddrPortFrom(netip.AddrFrom4([4]byte(e.Val[:4])), binary.BigEndian.Uint16(e.Val[4:]))
 	return p, true

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestPublisher_AtOneAddress publishes ports that other hosts reach at one address of the node, or at none.
@@ -26,7 +26,7 @@ func TestPublisher_AtOneAddress(t *testing.T) {
 	echo(t, a, "10.99.7.2:8080")
 	p := network.NewPublisher(n, network.PublisherOptions{})
 	defer func() { p.Close() }()
-	at := func(owner string, protocol muster.PortProtocol, port int, addr string) {
+	at := func(owner string, protocol model.PortProtocol, port int, addr string) {
 		t.Helper()
 		_, err := p.Publish(network.Publication{
 			Owner: owner, Protocol: protocol, Port: port,
@@ -36,10 +36,10 @@ func TestPublisher_AtOneAddress(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	at("svc-1", muster.TCP, 30080, "127.0.0.1")
-	at("svc-2", muster.TCP, 30081, nodeAddr)
-	at("svc-2", muster.UDP, 30080, nodeAddr)
-	at("svc-3", muster.TCP, 30082, "0.0.0.0")
+	at("svc-1", model.TCP, 30080, "127.0.0.1")
+	at("svc-2", model.TCP, 30081, nodeAddr)
+	at("svc-2", model.UDP, 30080, nodeAddr)
+	at("svc-3", model.TCP, 30082, "0.0.0.0")
 	check := func(from, protocol, addr string, want bool) {
 		t.Helper()
 		if got, err := ask(t, from, protocol, addr); (err == nil) != want {
@@ -74,16 +74,16 @@ func TestPublisher_AtOneAddress(t *testing.T) {
 	if after, err := p.List(); err != nil || !slices.Equal(before, after) {
 		t.Errorf("taken over: %v, %v, want %v", after, err, before)
 	}
-	at("svc-1", muster.TCP, 30080, "127.0.0.1")
-	at("svc-2", muster.TCP, 30081, nodeAddr)
+	at("svc-1", model.TCP, 30080, "127.0.0.1")
+	at("svc-2", model.TCP, 30081, nodeAddr)
 	all()
-	at("svc-1", muster.TCP, 30080, "0.0.0.0") // opened
+	at("svc-1", model.TCP, 30080, "0.0.0.0") // opened
 	check(other, "tcp", second+":30080", true)
 	check(other, "tcp", "["+nodeAddr6+"]:30080", true)
 	_, err = p.Publish(network.Publication{
-		Owner: "svc-4", Protocol: muster.TCP, To: netip.MustParseAddrPort("10.99.7.2:1"), At: netip.MustParseAddr("192.0.2.77"),
+		Owner: "svc-4", Protocol: model.TCP, To: netip.MustParseAddrPort("10.99.7.2:1"), At: netip.MustParseAddr("192.0.2.77"),
 	})
-	if muster.CodeOf(err) != muster.Invalid || !strings.Contains(err.Error(), "add it to the node, or") {
+	if model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), "add it to the node, or") {
 		t.Errorf("another host's address: %v, want INVALID with the next step", err)
 	}
 	if err := p.Keep(nil); err != nil {

@@ -8,14 +8,14 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // A port with several targets has an element for each of 64 buckets in a second map, which is looked up first. Six bits
 // of the caller's port select the bucket. That needs no module of the kernel that single targets do not need, and keeps
 // the datagrams of a sender together. The lowest bit is not among them, because Linux prefers even ports.
 const (
-	buckets    = muster.MaxSharedPort
+	buckets    = model.MaxSharedPort
 	bucketMask = (buckets - 1) << 1
 )
 

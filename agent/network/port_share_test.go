@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestPublisher_SpreadsAPort forwards a port to changing sets of three machines, over TCP and UDP, IPv4 and IPv6.
@@ -31,7 +31,7 @@ func TestPublisher_SpreadsAPort(t *testing.T) {
 		for _, name := range names[1:] {
 			others = append(others, to[name])
 		}
-		for _, protocol := range []muster.PortProtocol{muster.TCP, muster.UDP} {
+		for _, protocol := range []model.PortProtocol{model.TCP, model.UDP} {
 			want := network.Publication{Owner: "app", Protocol: protocol, Port: 80, To: to[names[0]], Also: network.TargetsOf(others...)}
 			if _, err := p.Publish(want); err != nil {
 				t.Fatal(err)
@@ -50,7 +50,7 @@ func TestPublisher_SpreadsAPort(t *testing.T) {
 				}
 			}
 			want.Owner = "other"
-			if err := p.Available(want); muster.CodeOf(err) != muster.Conflict {
+			if err := p.Available(want); model.CodeOf(err) != model.Conflict {
 				t.Errorf("for another owner: %v", err)
 			}
 		}

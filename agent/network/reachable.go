@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // reachability caches which published ports do not answer other hosts.
@@ -28,7 +28,7 @@ func (p *Publisher) shut(address string) ([]Publication, error) {
 		return nil, err
 	}
 	// Ports at a certain address are not probed: other hosts may use a different one, or none.
-	all = slices.DeleteFunc(all, func(p Publication) bool { return p.Protocol != muster.TCP || p.At.IsValid() })
+	all = slices.DeleteFunc(all, func(p Publication) bool { return p.Protocol != model.TCP || p.At.IsValid() })
 	at, err := netip.ParseAddr(address)
 	if len(all) == 0 || err != nil || at.IsLoopback() { // ports on the loopback have only local callers
 		p.reach.close()
@@ -77,7 +77,7 @@ func (r *reachability) close() {
 
 // unreachable returns a condition for each published port that does not answer other hosts. dropped has the conditions
 // of firewalls: their fix applies here as well.
-func (r *Router) unreachable(address string, dropped []muster.NodeConditionInput) (conditions []muster.NodeConditionInput) {
+func (r *Router) unreachable(address string, dropped []model.NodeConditionInput) (conditions []model.NodeConditionInput) {
 	if r.o.Publisher == nil {
 		return nil
 	}
@@ -91,8 +91,8 @@ func (r *Router) unreachable(address string, dropped []muster.NodeConditionInput
 		fix = dropped[0].Fix
 	}
 	for _, one := range shut {
-		conditions = append(conditions, muster.NodeConditionInput{
-			Code: muster.PortUnreachable, Object: one.Owner, Notice: true, Fix: fix,
+		conditions = append(conditions, model.NodeConditionInput{
+			Code: model.PortUnreachable, Object: one.Owner, Notice: true, Fix: fix,
 			Message: strings.TrimSpace(fmt.Sprintf("the node port %d of %s does not answer other hosts, although the service works: a firewall on this node blocks it, perhaps on purpose", one.Port, one.Owner)),
 		})
 	}

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestRouter_ProbesPublishedPorts closes ports to other hosts, and to nobody else.
@@ -17,10 +17,10 @@ func TestRouter_ProbesPublishedPorts(t *testing.T) {
 	echo(t, a, "10.99.7.2:8080")
 	p := network.NewPublisher(n, network.PublisherOptions{})
 	defer p.Close()
-	publish(t, p, "svc-1", muster.TCP, 30080, "10.99.7.2:8080")
-	publish(t, p, "svc-2", muster.TCP, 30081, "10.99.7.2:8080")
-	publish(t, p, "svc-3", muster.TCP, 30082, "10.99.7.2:9") // nobody listens: that is for its checks to say
-	publish(t, p, "svc-4", muster.UDP, 30083, "10.99.7.2:8080")
+	publish(t, p, "svc-1", model.TCP, 30080, "10.99.7.2:8080")
+	publish(t, p, "svc-2", model.TCP, 30081, "10.99.7.2:8080")
+	publish(t, p, "svc-3", model.TCP, 30082, "10.99.7.2:9") // nobody listens: that is for its checks to say
+	publish(t, p, "svc-4", model.UDP, 30083, "10.99.7.2:8080")
 	r := network.NewRouter(n, network.RouterOptions{Publisher: p})
 	want := func(when, address string, want ...string) {
 		t.Helper()

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Limits of the IPv6 relay of a port.
@@ -46,7 +46,7 @@ func newRelay(p Publication) (*relay, error) {
 	}
 	address := net.JoinHostPort(host, strconv.Itoa(p.Port))
 	var err error
-	if p.Protocol == muster.UDP {
+	if p.Protocol == model.UDP {
 		var packets net.PacketConn
 		if packets, err = net.ListenPacket("udp6", address); err == nil {
 			r.closer = packets
@@ -63,7 +63,7 @@ func newRelay(p Publication) (*relay, error) {
 	case err == nil:
 		return r, nil
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, muster.Errorf(muster.Conflict, "a process on this node uses port %s over IPv6: choose another port, omit it to get a free one, or stop the process", p.gate())
+		return nil, model.Errorf(model.Conflict, "a process on this node uses port %s over IPv6: choose another port, omit it to get a free one, or stop the process", p.gate())
 	case errors.Is(err, syscall.EAFNOSUPPORT), errors.Is(err, syscall.EADDRNOTAVAIL):
 		return nil, nil
 	}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestNetwork_IsRepaired has others on the node break the network of a machine, and asks its published port.
@@ -21,7 +21,7 @@ func TestNetwork_IsRepaired(t *testing.T) {
 	echo(t, a, "10.99.7.2:8080")
 	p := network.NewPublisher(n, network.PublisherOptions{})
 	defer p.Close()
-	publish(t, p, "svc-1", muster.TCP, 30080, "10.99.7.2:8080")
+	publish(t, p, "svc-1", model.TCP, 30080, "10.99.7.2:8080")
 	own := netip.MustParsePrefix("10.99.7.0/24")
 	if err := n.Masquerade(own, []netip.Prefix{own}); err != nil {
 		t.Fatal(err)

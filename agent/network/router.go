@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // RouterOptions configures a Router. The zero value works.
@@ -50,16 +50,16 @@ func NewRouter(n *Network, o RouterOptions) *Router {
 // Route sets the routes and the masquerading rules for these peers, and leaves alone what is already correct. A peer
 // that cannot be routed to is logged when the reason changes. INVALID: p has an invalid subnet or network. Other errors
 // are the kernel's, and a retry may help.
-func (r *Router) Route(_ context.Context, p *muster.Peers) error {
+func (r *Router) Route(_ context.Context, p *model.Peers) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	own, err := netip.ParsePrefix(p.Subnet)
 	if err != nil {
-		return muster.InvalidField("subnet", "%.80q is not a network", p.Subnet)
+		return model.InvalidField("subnet", "%.80q is not a network", p.Subnet)
 	}
 	cluster, err := netip.ParsePrefix(p.Network)
 	if err != nil {
-		return muster.InvalidField("network", "%.80q is not a network", p.Network)
+		return model.InvalidField("network", "%.80q is not a network", p.Network)
 	}
 	complaints := map[string]string{}
 	err = r.route(p, own, cluster, complaints)
@@ -73,7 +73,7 @@ func (r *Router) Route(_ context.Context, p *muster.Peers) error {
 // Repair repairs changes of the instances' network by other programs, and returns a condition for each problem that it
 // cannot repair. It needs no peers, and writes nothing if nothing has changed. address is where other hosts reach the
 // node: the published ports are probed there.
-func (r *Router) Repair(ctx context.Context, address string) []muster.NodeConditionInput {
+func (r *Router) Repair(ctx context.Context, address string) []model.NodeConditionInput {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	broken, dropped := r.repair(), r.dropped(ctx)
@@ -81,14 +81,14 @@ func (r *Router) Repair(ctx context.Context, address string) []muster.NodeCondit
 }
 
 // dropped returns a condition for the firewalls that drop forwarded packets; nil: there are none.
-func (r *Router) dropped(ctx context.Context) (conditions []muster.NodeConditionInput) {
+func (r *Router) dropped(ctx context.Context) (conditions []model.NodeConditionInput) {
 	droppers, err := r.network.Droppers(ctx)
 	if err != nil { // such as a rule that changed meanwhile; the next call retries
 		r.o.Logger.Debug("the firewalls of the node could not be examined", "err", err)
 	}
 	for _, d := range droppers {
 		conditions = append(conditions,
-			muster.NodeConditionInput{Code: muster.ForwardingDropped, Message: d.Message(), Fix: d.Fix})
+			model.NodeConditionInput{Code: model.ForwardingDropped, Message: d.Message(), Fix: d.Fix})
 	}
 	if len(conditions) > 1 { // a node has at most one condition of each code
 		for _, c := range conditions[1:] {
@@ -100,7 +100,7 @@ func (r *Router) dropped(ctx context.Context) (conditions []muster.NodeCondition
 	return conditions
 }
 
-func (r *Router) repair() []muster.NodeConditionInput {
+func (r *Router) repair() []model.NodeConditionInput {
 	repaired, err := r.network.Repair()
 	if len(repaired) > 0 {
 		r.o.Logger.Warn("another program changed the network of the instances; the agent repaired it",
@@ -114,18 +114,18 @@ func (r *Router) repair() []muster.NodeConditionInput {
 		r.o.Logger.Error("the network of the instances cannot be repaired", "err", err)
 	}
 	r.broken = err.Error()
-	c := muster.NodeConditionInput{Code: muster.NetworkNotRepaired, Message: "the network of the instances cannot be repaired: " + oneLine(err)}
+	c := model.NodeConditionInput{Code: model.NetworkNotRepaired, Message: "the network of the instances cannot be repaired: " + oneLine(err)}
 	if known, ok := errors.AsType[*repairError](err); ok {
 		c.Fix = known.fix
 	}
-	return []muster.NodeConditionInput{c}
+	return []model.NodeConditionInput{c}
 }
 
 // oneLine returns the text of an error, which may have been joined, as one line.
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
 // masquerade hides the instances' addresses from everything outside of the cluster, unless NoMasquerade is set.
-func (r *Router) masquerade(p *muster.Peers, own, cluster netip.Prefix) error {
+func (r *Router) masquerade(p *model.Peers, own, cluster netip.Prefix) error {
 	if r.o.NoMasquerade {
 		return r.network.Unmasquerade()
 	}
@@ -159,7 +159,7 @@ func (r *Router) tell(complaints map[string]string) {
 }
 
 // route sets missing routes and removes obsolete ones.
-func (r *Router) route(p *muster.Peers, own, cluster netip.Prefix, complaints map[string]string) error {
+func (r *Router) route(p *model.Peers, own, cluster netip.Prefix, complaints map[string]string) error {
 	ours, others, err := routes()
 	if err != nil {
 		return err
@@ -206,7 +206,7 @@ func (r *Router) route(p *muster.Peers, own, cluster netip.Prefix, complaints ma
 }
 
 // hopTo returns the subnet of a peer's instances and the next hop to it; nil without an error: it needs no route.
-func (r *Router) hopTo(peer *muster.Peer, own netip.Prefix, others []foreign) (netip.Prefix, *hop, error) {
+func (r *Router) hopTo(peer *model.Peer, own netip.Prefix, others []foreign) (netip.Prefix, *hop, error) {
 	subnet, err := netip.ParsePrefix(peer.Subnet)
 	if err != nil {
 		return subnet, nil, fmt.Errorf("its network %.80q is invalid", peer.Subnet)

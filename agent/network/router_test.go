@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/model"
 )
 
 func ip(t *testing.T, args ...string) string {
@@ -57,8 +57,8 @@ func ours(t *testing.T) []string {
 	return all
 }
 
-func peers(nodes ...*muster.Peer) *muster.Peers {
-	return &muster.Peers{Tag: "1", Network: "10.213.0.0/16", Subnet: "10.213.1.0/24", Nodes: nodes}
+func peers(nodes ...*model.Peer) *model.Peers {
+	return &model.Peers{Tag: "1", Network: "10.213.0.0/16", Subnet: "10.213.1.0/24", Nodes: nodes}
 }
 
 func wantRoutes(t *testing.T, when string, want ...string) {
@@ -78,15 +78,15 @@ func TestRouter_RoutesToNeighboursOnly(t *testing.T) {
 	var log bytes.Buffer
 	o := network.RouterOptions{NoMasquerade: true, Logger: slog.New(slog.NewTextHandler(&log, nil))}
 	r := network.NewRouter(n, o)
-	route := func(r *network.Router, nodes ...*muster.Peer) {
+	route := func(r *network.Router, nodes ...*model.Peer) {
 		t.Helper()
 		if err := r.Route(t.Context(), peers(nodes...)); err != nil {
 			t.Error(err)
 		}
 	}
 	other := "10.88.1.0/24 via 10.77.0.9 dev lan0"
-	near, far := &muster.Peer{ID: "near", Addr: "10.77.0.2", Subnet: "10.213.2.0/24"}, &muster.Peer{ID: "far", Addr: "192.0.2.5", Subnet: "10.213.3.0/24"}
-	all := []*muster.Peer{
+	near, far := &model.Peer{ID: "near", Addr: "10.77.0.2", Subnet: "10.213.2.0/24"}, &model.Peer{ID: "far", Addr: "192.0.2.5", Subnet: "10.213.3.0/24"}
+	all := []*model.Peer{
 		near, far,
 		{ID: "here", Addr: "10.77.0.1", Subnet: "10.213.4.0/24"},
 		{ID: "six", Addr: "2001:db8::1", Subnet: "10.213.5.0/24"},
@@ -150,7 +150,7 @@ func TestRouter_Masquerades(t *testing.T) {
 	run(t, "nft", "add table ip other; add chain ip other post { type nat hook postrouting priority 90; }")
 	others := run(t, "nft", "list", "table", "ip", "other")
 	r := network.NewRouter(n, network.RouterOptions{})
-	route := func(r *network.Router, p *muster.Peers) {
+	route := func(r *network.Router, p *model.Peers) {
 		t.Helper()
 		if err := r.Route(t.Context(), p); err != nil {
 			t.Error(err)
@@ -171,7 +171,7 @@ func TestRouter_Masquerades(t *testing.T) {
 	ip(t, "-n", far, "addr", "add", "10.213.2.1/24", "dev", "lo")
 	ip(t, "-n", far, "link", "set", "lo", "up")
 	ip(t, "-n", far, "route", "add", "10.213.1.0/24", "via", "10.77.0.1")
-	route(r, peers(&muster.Peer{ID: "far", Addr: "10.77.0.2", Subnet: "10.213.2.0/24"}))
+	route(r, peers(&model.Peer{ID: "far", Addr: "10.77.0.2", Subnet: "10.213.2.0/24"}))
 	for addr, want := range map[string]string{"10.77.0.2:81": "10.77.0.1", "10.213.2.1:82": "10.213.1.2"} {
 		if got := seen(t, far, addr, a); got != want {
 			t.Errorf("at %s the machine is seen as %s, want %s", addr, got, want)

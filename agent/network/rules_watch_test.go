@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestRouter_NoticesAReloadedFirewall has a firewall reloaded as nftables.service does it.
@@ -19,7 +19,7 @@ func TestRouter_NoticesAReloadedFirewall(t *testing.T) {
 	echo(t, a, "10.99.7.2:8080")
 	p := network.NewPublisher(n, network.PublisherOptions{})
 	defer p.Close()
-	publish(t, p, "svc-1", muster.TCP, 30080, "10.99.7.2:8080")
+	publish(t, p, "svc-1", model.TCP, 30080, "10.99.7.2:8080")
 	r := network.NewRouter(n, network.RouterOptions{})
 	ctx, cancel := context.WithCancel(t.Context())
 	changes := make(chan struct{}, 100)

@@ -4,27 +4,27 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // planCapabilities records which capabilities a machine gets. It refuses to add a dropped capability.
 func (d *Driver) planCapabilities(r *record) error {
-	added, _ := muster.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
+	added, _ := model.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
 	if refused := added & d.opts.DropCapabilities; refused != 0 {
-		return muster.Errorf(muster.Forbidden, "this node allows no instance the capability %s: launch it on another "+
+		return model.Errorf(model.Forbidden, "this node allows no instance the capability %s: launch it on another "+
 			"node, or change --drop-capability of the agent", strings.Join(refused.Names(), ", "))
 	}
 	if r.Init == nil {
 		r.Dropped = d.opts.DropCapabilities
 	} else {
-		r.Init.Keep = (muster.DefaultCapabilities | added) &^ d.opts.DropCapabilities
+		r.Init.Keep = (model.DefaultCapabilities | added) &^ d.opts.DropCapabilities
 	}
 	return nil
 }
 
 // capabilityArguments returns the arguments of systemd-nspawn that change its default. muster-init drops its own.
 func (r record) capabilityArguments() (args []string) {
-	added, _ := muster.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
+	added, _ := model.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
 	for _, name := range added.Names() {
 		args = append(args, "--capability=CAP_"+name)
 	}
@@ -35,7 +35,7 @@ func (r record) capabilityArguments() (args []string) {
 }
 
 // capabilities returns the bounding set of a process; none if it has ended.
-func (p process) capabilities() muster.CapabilitySet {
+func (p process) capabilities() model.CapabilitySet {
 	set, _ := strconv.ParseUint(statusField(p.PID, "CapBnd"), 16, 64)
-	return muster.CapabilitySet(set)
+	return model.CapabilitySet(set)
 }

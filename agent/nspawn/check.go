@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/distro"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Need is a requirement for running machines on a host.
@@ -42,7 +42,7 @@ func (d *Driver) Check(ctx context.Context) error {
 	for i, lack := range lacks {
 		texts[i] = lack.Err.Error()
 	}
-	return muster.Errorf(muster.Unavailable, "this host cannot run instances: %s", strings.Join(texts, "; "))
+	return model.Errorf(model.Unavailable, "this host cannot run instances: %s", strings.Join(texts, "; "))
 }
 
 // Lacks is like Check, but returns each requirement separately. The error is that of ctx, or INVALID for wrong options.

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
+	"github.com/muster-cloud/muster/agent/internal/pid1"
 	"github.com/muster-cloud/muster/agent/network"
-	"github.com/muster-cloud/muster/internal/pid1"
+	"github.com/muster-cloud/muster/model"
 )
 
 // planPayload records what runs in a machine.
@@ -21,7 +21,7 @@ func (r *record) planPayload(img image.Image) {
 	}
 	c := &img.OCI.Config
 	r.Lower, r.Command = img.Lower, c.Run(r.Spec.Entrypoint, r.Spec.Command)
-	if r.Boot = img.Boot && muster.IsSystemd(r.Command); r.Boot {
+	if r.Boot = img.Boot && model.IsSystemd(r.Command); r.Boot {
 		r.Command = r.Command[1:]
 		return
 	}

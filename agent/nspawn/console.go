@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // A console log is cut when it has more than consoleLimit bytes. At least the last consoleKeep bytes are retained.
@@ -178,7 +178,7 @@ func (m machine) output() (string, error) {
 	}
 	end := io.NewSectionReader(f, max(0, info.Size()-driver.OutputLimit), driver.OutputLimit)
 	text, err := io.ReadAll(end)
-	return muster.Storable(string(text), driver.OutputLimit), err
+	return model.Storable(string(text), driver.OutputLimit), err
 }
 
 // lastLine returns the last line that is not blank.

@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/model"
 )
 
 var (
@@ -157,5 +157,5 @@ func (d *Driver) processRecord(ctx context.Context, at machine) (r serviceRecord
 
 // damageText describes a damaged record for users.
 func damageText(err error) string {
-	return muster.Printable("its record is damaged: "+err.Error(), muster.MaxReasonBytes)
+	return model.Printable("its record is damaged: "+err.Error(), model.MaxReasonBytes)
 }

@@ -8,14 +8,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/thread"
+	"github.com/muster-cloud/muster/model"
 )
 
 // DialMachine implements driver.Dialer. A socket belongs to the network namespace of the thread that creates it.
 func (d *Driver) DialMachine(ctx context.Context, name, network, address string) (net.Conn, error) {
 	if _, err := netip.ParseAddrPort(address); err != nil { // names would be resolved outside of the machine
-		return nil, muster.InvalidField("address", "%.80q is not an IP address with a port", address)
+		return nil, model.InvalidField("address", "%.80q is not an IP address with a port", address)
 	}
 	_, p, err := d.runningMachine(ctx, name)
 	if err != nil {
@@ -26,7 +26,7 @@ func (d *Driver) DialMachine(ctx context.Context, name, network, address string)
 		return nil, err
 	}
 	if pidfd < 0 {
-		return nil, muster.Errorf(muster.Conflict, "%w", errMachineEnded)
+		return nil, model.Errorf(model.Conflict, "%w", errMachineEnded)
 	}
 	defer unix.Close(pidfd)
 	var conn net.Conn

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -43,7 +43,7 @@ func (s *diskSpace) below(what string, free, least uint64) bool {
 }
 
 // diskProblems returns the problems of the file systems that have the state directory, parts of which may be mounted.
-func (d *Driver) diskProblems() (found []muster.NodeConditionInput) {
+func (d *Driver) diskProblems() (found []model.NodeConditionInput) {
 	seen := map[unix.Fsid]bool{}
 	for _, part := range []string{".", "disks", "volumes", "images", "machines"} {
 		dir := filepath.Join(d.opts.StateDir, part)
@@ -54,7 +54,7 @@ func (d *Driver) diskProblems() (found []muster.NodeConditionInput) {
 		seen[fs.Fsid] = true
 		for _, c := range d.space.problems(dir, &fs) {
 			// Report each kind of condition once, because it applies to the whole node.
-			if !slices.ContainsFunc(found, func(o muster.NodeConditionInput) bool { return o.Code == c.Code }) {
+			if !slices.ContainsFunc(found, func(o model.NodeConditionInput) bool { return o.Code == c.Code }) {
 				found = append(found, c)
 			}
 		}
@@ -82,10 +82,10 @@ func isReadOnly(dir string) bool {
 	return errors.Is(err, unix.EROFS)
 }
 
-func (s *diskSpace) problems(dir string, fs *unix.Statfs_t) (found []muster.NodeConditionInput) {
+func (s *diskSpace) problems(dir string, fs *unix.Statfs_t) (found []model.NodeConditionInput) {
 	if isReadOnly(dir) {
-		found = append(found, muster.NodeConditionInput{
-			Code:    muster.DiskReadOnly,
+		found = append(found, model.NodeConditionInput{
+			Code:    model.DiskReadOnly,
 			Message: fmt.Sprintf("the disk of %s is read-only, possibly because of a disk error: see dmesg, and check the disk", dir),
 			Fix:     fmt.Sprintf(`mount -o remount,rw "$(findmnt -no TARGET --target %s)"`, dir),
 		})
@@ -93,14 +93,14 @@ func (s *diskSpace) problems(dir string, fs *unix.Statfs_t) (found []muster.Node
 	const advice = "free some space there, or enlarge the disk; du -xhd3 %s | sort -h lists the largest directories"
 	size := fs.Blocks * uint64(fs.Bsize)
 	if least := min(size/freePart, leastFree); s.below("bytes "+dir, fs.Bavail*uint64(fs.Bsize), least) {
-		found = append(found, muster.NodeConditionInput{
-			Code: muster.DiskFull,
+		found = append(found, model.NodeConditionInput{
+			Code: model.DiskFull,
 			Message: fmt.Sprintf("the disk of %s is full: less than %s of %s are free; "+advice,
 				dir, inUnits(least), inUnits(size), dir),
 		})
 	} else if least := min(fs.Files/inodePart, leastInodes); s.below("inodes "+dir, fs.Ffree, least) {
-		found = append(found, muster.NodeConditionInput{
-			Code: muster.DiskFull,
+		found = append(found, model.NodeConditionInput{
+			Code: model.DiskFull,
 			Message: fmt.Sprintf("the disk of %s has no room for more files: less than %d of %d inodes are free; delete files there; "+
 				"du -x --inodes -d3 %s | sort -n shows where they are", dir, least, fs.Files, dir),
 		})

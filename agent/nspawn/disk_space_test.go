@@ -14,10 +14,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
 )
 
 // smallHost has its state directory on a disk of its own, of 64 MiB.
@@ -56,7 +56,7 @@ type zeros struct{}
 func (zeros) Read(b []byte) (int, error) { return len(b), nil }
 
 // codes lists the problems that a host has.
-func codes(found []muster.NodeConditionInput) string {
+func codes(found []model.NodeConditionInput) string {
 	var all []string
 	for _, c := range found {
 		all = append(all, c.Code)
@@ -92,7 +92,7 @@ func TestDiskSpace_Full(t *testing.T) {
 	ballast := filepath.Join(h.state, "volumes-of-others")
 	fill(t, ballast)
 	full := d.Problems(t.Context())
-	if codes(full) != muster.DiskFull || !strings.Contains(full[0].Message, "less than 3 MiB of 64 MiB are free") {
+	if codes(full) != model.DiskFull || !strings.Contains(full[0].Message, "less than 3 MiB of 64 MiB are free") {
 		t.Errorf("a full disk has %+v", full)
 	}
 	if m, err := d.Stop(t.Context(), a, grace); err != nil || m.State != driver.Exited {
@@ -132,8 +132,8 @@ func TestDiskSpace_OtherFaults(t *testing.T) {
 		inodes        uint64
 		code, message string
 	}{
-		"no inodes": {0, fs.Files - fs.Ffree + 1, muster.DiskFull, "no room for more files"},
-		"read-only": {unix.MS_RDONLY, fs.Files, muster.DiskReadOnly, "is read-only"},
+		"no inodes": {0, fs.Files - fs.Ffree + 1, model.DiskFull, "no room for more files"},
+		"read-only": {unix.MS_RDONLY, fs.Files, model.DiskReadOnly, "is read-only"},
 	} {
 		options := fmt.Sprintf("size=64m,nr_inodes=%d", c.inodes)
 		if err := unix.Mount("muster-test", h.state, "tmpfs", unix.MS_REMOUNT|c.flags, options); err != nil {
@@ -176,7 +176,7 @@ func TestDiskSpace_AfterAnError(t *testing.T) {
 		t.Errorf("before the error it has %+v", got)
 	}
 	command("mount", "-o", "remount,abort", h.state)
-	if got := d.Problems(t.Context()); codes(got) != muster.DiskReadOnly {
+	if got := d.Problems(t.Context()); codes(got) != model.DiskReadOnly {
 		t.Errorf("after the error it has %+v", got)
 	}
 }

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // usage is what a machine's disk takes, in KiB.
@@ -32,7 +32,7 @@ func TestDisk_UsageIsWhatWasWritten(t *testing.T) {
 	spec := h.spec("a", `mkdir -p /w/deep/er; dd if=/dev/zero of=/w/deep/er/big bs=1M count=8
 ln /w/deep/er/big /w/again; i=0; while [ $i -lt 600 ]; do echo x >/w/f$i; i=$((i+1)); done
 dd if=/dev/zero of=/data/big bs=1M count=8; ln -s / /w/root; rm -rf /etc/*; echo ready; while :; do sleep 60; done`)
-	spec.Volumes = []muster.VolumeMount{{Name: "data", Path: "/data"}}
+	spec.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
 	run(t, d, spec)
 	await(t, d, spec.Machine, func(driver.Status) bool { return strings.Contains(h.console(spec.Machine), "ready\n") })
 	const want = 8<<10 + 600*4
@@ -138,8 +138,8 @@ func TestDisk_InstallHasNoRoom(t *testing.T) {
 	spec.DiskLimitMB = 32
 	m := run(t, d, spec).Spec.Machine
 	_, err := install(t, d, m, tarOf(t, tar.Header{Typeflag: tar.TypeReg, Name: "large", Mode: 0o644, Linkname: strings.Repeat("x", 40<<20)}))
-	if muster.CodeOf(err) != muster.Limit || !errors.Is(err, unix.ENOSPC) || !strings.Contains(err.Error(), "no space left on device: free some space") {
-		t.Errorf("%v (%s)", err, muster.CodeOf(err))
+	if model.CodeOf(err) != model.Limit || !errors.Is(err, unix.ENOSPC) || !strings.Contains(err.Error(), "no space left on device: free some space") {
+		t.Errorf("%v (%s)", err, model.CodeOf(err))
 	}
 	if left := within(t, d, m, "ls -A /opt/muster"); left != "" {
 		t.Errorf("left: %q", left)

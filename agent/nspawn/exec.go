@@ -15,7 +15,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
-	"github.com/muster-cloud/muster/internal/pid1"
+	"github.com/muster-cloud/muster/agent/internal/pid1"
 )
 
 // Exec implements driver.Exec.

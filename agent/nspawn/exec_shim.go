@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/model"
 )
 
 // verbExec runs a command until it ends or the agent disconnects. Its standard descriptors are those of the command.
@@ -84,7 +84,7 @@ func execute(string) error {
 
 // notStarted describes a command that could not be started, with the exit status that shells use.
 func notStarted(err error) driver.Exit {
-	exit := driver.Exit{Code: 126, Failure: muster.Printable(err.Error(), muster.MaxReasonBytes)}
+	exit := driver.Exit{Code: 126, Failure: model.Printable(err.Error(), model.MaxReasonBytes)}
 	if errors.Is(err, fs.ErrNotExist) {
 		exit.Code = 127
 	}

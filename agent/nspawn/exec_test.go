@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 func shell(machine, script string) driver.ExecSpec {
@@ -88,7 +88,7 @@ func TestExec_Streams(t *testing.T) {
 	if _, err := d.Exec(t.Context(), shell("absent", "exit"), driver.Streams{}); !errors.Is(err, driver.ErrNotFound) {
 		t.Errorf("in a machine that is not there: %v", err)
 	}
-	if _, err := d.Exec(t.Context(), driver.ExecSpec{Machine: m.Spec.Machine}, driver.Streams{}); muster.CodeOf(err) != muster.Invalid {
+	if _, err := d.Exec(t.Context(), driver.ExecSpec{Machine: m.Spec.Machine}, driver.Streams{}); model.CodeOf(err) != model.Invalid {
 		t.Errorf("without a command: %v", err)
 	}
 	if exit, err := d.Exec(t.Context(), shell(m.Spec.Machine, "exit 3"), driver.Streams{}); err != nil || exit.Code != 3 {

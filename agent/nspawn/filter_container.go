@@ -5,12 +5,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // containerRules returns the seccomp rules that a machine with muster-init has before filter. They close the ways out
 // that Docker's default capabilities leave. added are the capabilities that its launch requested.
-func containerRules(added muster.CapabilitySet) []unix.SockFilter {
+func containerRules(added model.CapabilitySet) []unix.SockFilter {
 	has := func(capability int) bool { return added>>capability&1 == 1 }
 	// With CAP_MKNOD and no device cgroup, root could open the disks of the host.
 	code := refuseIf(unix.SYS_MKNODAT, 2, unix.S_IFMT, unix.EPERM, unix.S_IFCHR, unix.S_IFBLK)

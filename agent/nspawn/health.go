@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Problems implements driver.Health.
-func (d *Driver) Problems(ctx context.Context) []muster.NodeConditionInput {
+func (d *Driver) Problems(ctx context.Context) []model.NodeConditionInput {
 	return slices.Concat(d.diskProblems(), d.memoryProblems(ctx), unitProblems())
 }
 
@@ -24,7 +24,7 @@ const (
 )
 
 // FailedUnits implements driver.Health.
-func (d *Driver) FailedUnits(ctx context.Context) (found []muster.NodeConditionInput) {
+func (d *Driver) FailedUnits(ctx context.Context) (found []model.NodeConditionInput) {
 	all, _, err := d.statuses()
 	if err != nil {
 		return nil // List reports the error
@@ -35,8 +35,8 @@ func (d *Driver) FailedUnits(ctx context.Context) (found []muster.NodeConditionI
 			continue
 		}
 		if failed := d.failedUnits(ctx, m.Spec.Machine); len(failed) > 0 {
-			found = append(found, muster.NodeConditionInput{
-				Code: muster.UnitsFailed, Object: m.Spec.Instance, Notice: true,
+			found = append(found, model.NodeConditionInput{
+				Code: model.UnitsFailed, Object: m.Spec.Instance, Notice: true,
 				Message: "systemd inside instance " + m.Spec.Instance + " is degraded: " +
 					named(failed) + "; for the cause, run muster exec " + m.Spec.Instance +
 					" -- systemctl status " + failed[0],
@@ -58,7 +58,7 @@ func (d *Driver) failedUnits(ctx context.Context, name string) (failed []string)
 	}
 	for line := range strings.Lines(out.String()) {
 		if fields := strings.Fields(line); len(fields) >= 3 && fields[2] == "failed" {
-			failed = append(failed, muster.Printable(fields[0], 100))
+			failed = append(failed, model.Printable(fields[0], 100))
 		}
 	}
 	return failed

@@ -15,10 +15,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/pid1"
-	"github.com/muster-cloud/muster/internal/pid1/program"
+	"github.com/muster-cloud/muster/agent/internal/pid1"
+	"github.com/muster-cloud/muster/agent/internal/pid1/program"
 	"github.com/muster-cloud/muster/internal/thread"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -35,11 +35,11 @@ const (
 
 // initPlan describes a machine whose process 1 is muster-init.
 type initPlan struct {
-	Keep       muster.CapabilitySet `json:"keep"`
-	Env        muster.Map           `json:"env"` // of the image, for all processes
-	User       string               `json:"user"`
-	Dir        string               `json:"dir"`
-	StopSignal string               `json:"stopSignal"`
+	Keep       model.CapabilitySet `json:"keep"`
+	Env        model.Map           `json:"env"` // of the image, for all processes
+	User       string              `json:"user"`
+	Dir        string              `json:"dir"`
+	StopSignal string              `json:"stopSignal"`
 }
 
 // initArguments returns the arguments of systemd-nspawn for a machine with muster-init.
@@ -56,7 +56,7 @@ func (r record) initArguments() []string {
 
 // stageInit writes muster-init and its policy, and returns the socket for it to listen on.
 func (m machine) stageInit(r record) (*os.File, error) {
-	added, _ := muster.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
+	added, _ := model.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
 	policy, err := binary.Append(binary.NativeEndian.AppendUint64(nil, uint64(r.Init.Keep)), binary.NativeEndian,
 		append(containerRules(added), filter()...))
 	err = errors.Join(err, os.Mkdir(initDir, 0o755),

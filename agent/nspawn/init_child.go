@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster/internal/pid1"
+	"github.com/muster-cloud/muster/agent/internal/pid1"
 )
 
 // initTime is the time for muster-init to start a process, in a machine that may be busy.

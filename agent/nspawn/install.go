@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Defaults of driver.Artifact.
@@ -48,7 +48,7 @@ func (d *Driver) Install(ctx context.Context, a driver.Artifact) (driver.Install
 		return driver.Installed{}, err
 	}
 	o := installOrder{Name: a.Name, FileName: a.FileName, Unpacked: a.Unpacked, Entries: a.Entries}
-	if muster.CheckName("fileName", o.FileName) != nil {
+	if model.CheckName("fileName", o.FileName) != nil {
 		o.FileName = "app"
 	}
 	if o.Unpacked <= 0 {
@@ -62,7 +62,7 @@ func (d *Driver) Install(ctx context.Context, a driver.Artifact) (driver.Install
 
 // Uninstall implements driver.Artifacts. It works inside the machine too.
 func (d *Driver) Uninstall(ctx context.Context, machine, name string) error {
-	if err := muster.CheckName("name", name); err != nil {
+	if err := model.CheckName("name", name); err != nil {
 		return err
 	}
 	_, err := d.installing(ctx, machine, installOrder{Name: name, Gone: true}, nil)
@@ -88,10 +88,10 @@ func (d *Driver) installing(ctx context.Context, machine string, o installOrder,
 	case err != nil:
 		return driver.Installed{}, fmt.Errorf("unpack %s in %s: %w", o.Name, machine, err)
 	case news.Refused != "":
-		return driver.Installed{}, muster.Errorf(muster.Invalid, "%s", news.Refused)
+		return driver.Installed{}, model.Errorf(model.Invalid, "%s", news.Refused)
 	case news.Full:
-		return driver.Installed{}, &muster.Error{
-			Code: muster.Limit, Err: unix.ENOSPC,
+		return driver.Installed{}, &model.Error{
+			Code: model.Limit, Err: unix.ENOSPC,
 			Message: fmt.Sprintf("unpack %s in %s: %s: free some space on the instance's disk, or use an instance with a larger disk", o.Name, machine, news.Failed),
 		}
 	case news.Failed != "":

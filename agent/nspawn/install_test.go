@@ -13,9 +13,10 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
-	"github.com/muster-cloud/muster"
+
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/model"
 )
 
 // tarOf packs entries; a file's content is in its Linkname.
@@ -108,7 +109,7 @@ func TestInstall_IsUndone(t *testing.T) {
 			t.Errorf("left: %q", left)
 		}
 	}
-	if err := d.Uninstall(t.Context(), m, "../../etc"); muster.CodeOf(err) != muster.Invalid {
+	if err := d.Uninstall(t.Context(), m, "../../etc"); model.CodeOf(err) != model.Invalid {
 		t.Errorf("a path: %v", err)
 	}
 	if err := d.Uninstall(t.Context(), "absent", "svc-1"); !errors.Is(err, driver.ErrNotFound) {
@@ -195,8 +196,8 @@ func TestInstall_Refuses(t *testing.T) {
 		"compressed by xz":       {[]byte("\xfd7zXZ\x00…"), "compressed with xz"},
 		"too large a executable": {[]byte("#!" + strings.Repeat("x", 81<<20)), "the executable has more than 83886080 bytes"},
 	} {
-		if _, err := install(t, d, m, c.data); muster.CodeOf(err) != muster.Invalid || !strings.Contains(err.Error(), c.message) {
-			t.Errorf("%s: %v (%s), want INVALID saying %q", name, err, muster.CodeOf(err), c.message)
+		if _, err := install(t, d, m, c.data); model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), c.message) {
+			t.Errorf("%s: %v (%s), want INVALID saying %q", name, err, model.CodeOf(err), c.message)
 		} else if wrong := regexp.MustCompile("image|raise the limit").FindString(err.Error()); wrong != "" {
 			t.Errorf("%s: %v: it is no image, and nobody can raise the limit", name, err)
 		}

@@ -6,7 +6,7 @@ import (
 	"os"
 	"sync"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Launcher selects how machines are started, and who manages their cgroups.
@@ -84,7 +84,7 @@ func (l Launcher) validate() error {
 	case Auto, Systemd, Direct:
 		return nil
 	}
-	return muster.Errorf(muster.Invalid, "%.80q is not a launcher; use auto, systemd or direct", string(l))
+	return model.Errorf(model.Invalid, "%.80q is not a launcher; use auto, systemd or direct", string(l))
 }
 
 // environ returns the environment of a supervisor.

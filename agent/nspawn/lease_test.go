@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/model"
 )
 
 func renewLease(t *testing.T, d *nspawn.Driver, machine string, from time.Duration) (end time.Duration) {
@@ -33,7 +33,7 @@ func TestLease_AServiceGetsItsStopSignalFirst(t *testing.T) {
 	if _, err := d.StartProcess(t.Context(), driver.ProcessSpec{ProcessRef: ref, Command: []string{"sh", "-c", script}, StopSignal: "SIGUSR1"}); err != nil {
 		t.Fatal(err)
 	}
-	if m := await(t, d, spec.Machine, exited); m.Reason != muster.LeaseExpired {
+	if m := await(t, d, spec.Machine, exited); m.Reason != model.LeaseExpired {
 		t.Errorf("it has ended as %+v", m)
 	}
 	if log, err := d.ReadProcessLog(t.Context(), ref, driver.LogRead{Limit: 100}); !strings.Contains(string(log.Data), "goodbye") {
@@ -55,7 +55,7 @@ func TestLease_IsNotRenewedAfterItsEnd(t *testing.T) {
 	await(t, d, spec.Machine, func(driver.Status) bool { return d.LeaseClock() > end })
 	renewLease(t, d, spec.Machine, time.Hour)
 	_ = syscall.Kill(supervisor, syscall.SIGCONT)
-	if m := await(t, d, spec.Machine, exited); m.Reason != muster.LeaseExpired {
+	if m := await(t, d, spec.Machine, exited); m.Reason != model.LeaseExpired {
 		t.Errorf("it has ended as %+v", m)
 	}
 }

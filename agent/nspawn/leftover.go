@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Leftover is a state directory whose files were deleted while its machines ran, for example with a whole checkout. No
@@ -116,7 +116,7 @@ func sharesHost(pid int) bool {
 // removes their bridge and its rules. CONFLICT: the directory was moved, so an agent may still manage the machines.
 func (l Leftover) Remove(ctx context.Context, grace time.Duration) error {
 	if l.MovedTo != "" {
-		return muster.Errorf(muster.Conflict, "%s was moved to %s while its instances ran; move it back", l.StateDir,
+		return model.Errorf(model.Conflict, "%s was moved to %s while its instances ran; move it back", l.StateDir,
 			l.MovedTo)
 	}
 	var errs []error

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/distro"
+	"github.com/muster-cloud/muster/model"
 )
 
 // A disk with a limit is an ext4 file system in a sparse file of that size. The supervisor mounts it through a loop
@@ -36,18 +36,18 @@ func (r record) layers() string {
 // DiskLimits returns an UNAVAILABLE error with the remedy if the host cannot limit disks.
 func (d *Driver) DiskLimits(context.Context) error {
 	if _, err := exec.LookPath("mkfs.ext4"); err != nil {
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"disks cannot be limited: mkfs.ext4 is not in PATH: %s", distro.Install("e2fsprogs"))
 	}
 	control, err := os.OpenFile("/dev/loop-control", os.O_RDWR, 0)
 	if err != nil {
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"disks cannot be limited: there are no loop devices: run modprobe loop as root, outside of a container: %w",
 			err)
 	}
 	_ = control.Close()
 	if !hasFilesystem("ext4") {
-		return muster.Errorf(muster.Unavailable, "disks cannot be limited: the kernel has no ext4: modprobe ext4")
+		return model.Errorf(model.Unavailable, "disks cannot be limited: the kernel has no ext4: modprobe ext4")
 	}
 	return nil
 }

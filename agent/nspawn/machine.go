@@ -12,11 +12,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
 )
 
 // machine locates the files of a machine in the state directory.
@@ -57,9 +57,9 @@ type record struct {
 	HostBoot     string        `json:"hostBoot"`              // the kernel's ID of the boot at launch
 	Cuts         int           `json:"cuts"`                  // interrupted launches in a row before this one
 
-	Lower   string               `json:"lower,omitempty"`   // the layers in Root; empty: Root is a file tree
-	Init    *initPlan            `json:"init,omitempty"`    // nil: process 1 is systemd, or a stub of systemd-nspawn
-	Dropped muster.CapabilitySet `json:"dropped,omitempty"` // from the default of systemd-nspawn
+	Lower   string              `json:"lower,omitempty"`   // the layers in Root; empty: Root is a file tree
+	Init    *initPlan           `json:"init,omitempty"`    // nil: process 1 is systemd, or a stub of systemd-nspawn
+	Dropped model.CapabilitySet `json:"dropped,omitempty"` // from the default of systemd-nspawn
 }
 
 // progress describes a live machine. The supervisor stores it.
@@ -71,7 +71,7 @@ type progress struct {
 	Running    bool      `json:"running"`
 	Started    time.Time `json:"started"`
 
-	Capabilities muster.CapabilitySet `json:"capabilities,omitempty"`
+	Capabilities model.CapabilitySet `json:"capabilities,omitempty"`
 }
 
 // ending describes how the payload ended.

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // killsShown is the time after a kill for lack of memory in which it is reported.
@@ -52,7 +52,7 @@ func (k *memoryKills) retain(observed map[string]bool) {
 }
 
 // memoryProblems returns the running instances and services in which the kernel killed a process for lack of memory.
-func (d *Driver) memoryProblems(ctx context.Context) (found []muster.NodeConditionInput) {
+func (d *Driver) memoryProblems(ctx context.Context) (found []model.NodeConditionInput) {
 	all, _, err := d.statuses()
 	if err != nil {
 		return nil // List reports the error
@@ -74,7 +74,7 @@ func (d *Driver) memoryProblems(ctx context.Context) (found []muster.NodeConditi
 				object = m.Spec.Instance
 			}
 			found = append(found,
-				muster.NodeConditionInput{Code: muster.OutOfMemory, Object: object, Message: killMessage(r)})
+				model.NodeConditionInput{Code: model.OutOfMemory, Object: object, Message: killMessage(r)})
 		}
 	}
 	d.kills.retain(observed)

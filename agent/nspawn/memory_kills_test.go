@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestMemoryKills has a worker killed for memory in an instance, and one in a service, which both run on.
@@ -28,7 +28,7 @@ func TestMemoryKills(t *testing.T) {
 	if _, err := d.StartProcess(t.Context(), service); err != nil {
 		t.Fatal(err)
 	}
-	var found []muster.NodeConditionInput
+	var found []model.NodeConditionInput
 	for deadline := time.Now().Add(grace); len(found) < 2 && time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 		found = d.Problems(t.Context())
 	}

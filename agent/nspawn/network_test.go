@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestNetwork_InstancesReachEachOtherAndTheNode has two machines that serve their name, asked by the
@@ -83,7 +83,7 @@ func TestNetwork_RefusedSubnetLeavesNothing(t *testing.T) {
 	d := h.open()
 	spec := h.spec("a", "sleep 60")
 	spec.Addr, spec.Gateway = "127.0.0.2/24", "127.0.0.1"
-	if _, err := d.Launch(t.Context(), spec); muster.CodeOf(err) != muster.Conflict {
+	if _, err := d.Launch(t.Context(), spec); model.CodeOf(err) != model.Conflict {
 		t.Errorf("launch: %v, want CONFLICT", err)
 	}
 	if all, err := d.List(t.Context()); err != nil || len(all) != 0 {

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/network"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Options configure a Driver. Only StateDir is required.
@@ -29,7 +29,7 @@ type Options struct {
 	StartTimeout time.Duration // time for a payload to start; default 30 s, for a booted image 2 min
 	HostPaths    []string      // absolute, clean paths that machines may mount, with everything below; default none
 	// DropCapabilities are capabilities that no machine gets; default: none.
-	DropCapabilities muster.CapabilitySet
+	DropCapabilities model.CapabilitySet
 	Logger           *slog.Logger // default: none
 
 	Reached failpoint.Hook // called after each step of work on a machine, for tests; default: none
@@ -106,7 +106,7 @@ func (d *Driver) Images(context.Context) ([]string, error) {
 		if img.Name == "" { // its metadata is damaged; a launch by digest still finds it
 			continue
 		}
-		refs = append(refs, muster.ImageRef(img.Name, img.Digest))
+		refs = append(refs, model.ImageRef(img.Name, img.Digest))
 	}
 	slices.Sort(refs)
 	return refs, nil

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/nspawn"
-	"github.com/muster-cloud/muster/internal/testhost"
+	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestPayload_EnvironmentIsSecret looks for a value where everybody on the host can.
@@ -140,7 +140,7 @@ func TestPayload_BootsSystemd(t *testing.T) {
 func TestCheck_SaysWhatIsMissing(t *testing.T) {
 	t.Setenv("PATH", "/nosuch")
 	err := nspawn.New(nspawn.Options{StateDir: "relative:dir"}).Check(t.Context())
-	if muster.CodeOf(err) != muster.Unavailable {
+	if model.CodeOf(err) != model.Unavailable {
 		t.Fatalf("check: %v, want UNAVAILABLE", err)
 	}
 	for _, want := range []string{"apt-get install systemd-container", `the state directory "relative:dir" cannot be mounted on`} {

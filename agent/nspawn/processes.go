@@ -14,10 +14,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/pid1"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
-	"github.com/muster-cloud/muster/internal/pid1"
+	"github.com/muster-cloud/muster/model"
 )
 
 // serviceAt locates the files of a process. They have the same form as those of a machine, in the directory processes.
@@ -101,7 +101,7 @@ func (d *Driver) runningMachine(ctx context.Context, name string) (r record, p p
 		return r, p, err
 	}
 	if status.State != driver.Running {
-		return r, p, muster.Errorf(muster.Conflict, "the machine %s of the instance does not run: start the instance first", name)
+		return r, p, model.Errorf(model.Conflict, "the machine %s of the instance does not run: start the instance first", name)
 	}
 	r, _, err = d.recordOrName(ctx, m)
 	if err == nil {
@@ -362,7 +362,7 @@ func signalOf(name string) (unix.Signal, error) {
 	if name == "" {
 		return unix.SIGTERM, nil
 	}
-	sig, err := muster.ParseSignal("signal", name)
+	sig, err := model.ParseSignal("signal", name)
 	return unix.Signal(sig), err
 }
 

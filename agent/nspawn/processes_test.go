@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/model"
 )
 
 // processSpec is a process with a shell command, named svc-1.
@@ -208,24 +208,24 @@ func TestProcess_Refused(t *testing.T) {
 	await(t, d, stopped.Machine, exited)
 	for name, c := range map[string]struct {
 		change func(*driver.ProcessSpec)
-		code   muster.Code
+		code   model.Code
 	}{
-		"no machine":         {func(s *driver.ProcessSpec) { s.Machine = "absent" }, muster.Internal},
-		"a path":             {func(s *driver.ProcessSpec) { s.Machine = "../machines/" + s.Machine }, muster.Internal},
-		"a stopped machine":  {func(s *driver.ProcessSpec) { s.Machine = stopped.Machine }, muster.Conflict},
-		"no name":            {func(s *driver.ProcessSpec) { s.Name = "" }, muster.Invalid},
-		"a path for a name":  {func(s *driver.ProcessSpec) { s.Name = "../x" }, muster.Invalid},
-		"no command":         {func(s *driver.ProcessSpec) { s.Command = nil }, muster.Invalid},
-		"a NUL":              {func(s *driver.ProcessSpec) { s.Env = map[string]string{"A": "a\x00b"} }, muster.Invalid},
-		"a variable":         {func(s *driver.ProcessSpec) { s.Env = map[string]string{"A=B": ""} }, muster.Invalid},
-		"a relative path":    {func(s *driver.ProcessSpec) { s.Dir = "etc" }, muster.Invalid},
-		"a path for a user":  {func(s *driver.ProcessSpec) { s.User = "a/b" }, muster.Invalid},
-		"a break for a user": {func(s *driver.ProcessSpec) { s.User = "a\nb" }, muster.Invalid},
+		"no machine":         {func(s *driver.ProcessSpec) { s.Machine = "absent" }, model.Internal},
+		"a path":             {func(s *driver.ProcessSpec) { s.Machine = "../machines/" + s.Machine }, model.Internal},
+		"a stopped machine":  {func(s *driver.ProcessSpec) { s.Machine = stopped.Machine }, model.Conflict},
+		"no name":            {func(s *driver.ProcessSpec) { s.Name = "" }, model.Invalid},
+		"a path for a name":  {func(s *driver.ProcessSpec) { s.Name = "../x" }, model.Invalid},
+		"no command":         {func(s *driver.ProcessSpec) { s.Command = nil }, model.Invalid},
+		"a NUL":              {func(s *driver.ProcessSpec) { s.Env = map[string]string{"A": "a\x00b"} }, model.Invalid},
+		"a variable":         {func(s *driver.ProcessSpec) { s.Env = map[string]string{"A=B": ""} }, model.Invalid},
+		"a relative path":    {func(s *driver.ProcessSpec) { s.Dir = "etc" }, model.Invalid},
+		"a path for a user":  {func(s *driver.ProcessSpec) { s.User = "a/b" }, model.Invalid},
+		"a break for a user": {func(s *driver.ProcessSpec) { s.User = "a\nb" }, model.Invalid},
 	} {
 		spec := processSpec(m.Spec.Machine, "sleep 600")
 		c.change(&spec)
 		_, err := d.StartProcess(t.Context(), spec)
-		if muster.CodeOf(err) != c.code || c.code == muster.Internal && !errors.Is(err, driver.ErrNotFound) {
+		if model.CodeOf(err) != c.code || c.code == model.Internal && !errors.Is(err, driver.ErrNotFound) {
 			t.Errorf("%s: %v, want %s", name, err, c.code)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/failpoint"
-	"github.com/muster-cloud/muster/internal/pid1"
+	"github.com/muster-cloud/muster/agent/internal/pid1"
 )
 
 // ignoredRemedy is the advice for hosts whose systemd accepts limits but does not apply them.

@@ -8,9 +8,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/internal/textfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Values of Options.ResolvConf, besides the path of a file.
@@ -33,7 +33,7 @@ func (d *Driver) Resolver() (string, error) {
 	}
 	text, err := textfile.Read(d.opts.ResolvConf, maxResolvConf)
 	if err != nil {
-		return "", muster.Errorf(muster.Unavailable,
+		return "", model.Errorf(model.Unavailable,
 			"the resolv.conf for instances cannot be read: choose another file with --resolv-conf, or auto: %w", err)
 	}
 	return string(text), nil

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestResolver_IsTheFile(t *testing.T) {
@@ -60,7 +60,7 @@ func TestResolver_IsTheFile(t *testing.T) {
 func TestResolver_ThatCannotBeGiven(t *testing.T) {
 	h := newHost(t)
 	d := nspawn.New(nspawn.Options{StateDir: h.state, CgroupPrefix: h.prefix + "group", Launcher: testLauncher(), ResolvConf: "/nosuch"})
-	if _, err := d.Launch(t.Context(), h.spec("a", "true")); muster.CodeOf(err) != muster.Unavailable || !strings.Contains(err.Error(), "--resolv-conf") {
+	if _, err := d.Launch(t.Context(), h.spec("a", "true")); model.CodeOf(err) != model.Unavailable || !strings.Contains(err.Error(), "--resolv-conf") {
 		t.Errorf("a file that is not there: %v, want UNAVAILABLE and what to do", err)
 	}
 	image := filepath.Join(h.state, "images", "minimal")

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // rootfs is the path of the root directory of an image or a machine. Its methods resolve symbolic links as the machine
@@ -175,9 +175,9 @@ func (r rootfs) isRun(path string) bool {
 }
 
 // checkMountPoints refuses a named volume at or below a file, unless another mount hides that file.
-func (r rootfs) checkMountPoints(volumes []muster.VolumeMount) error {
+func (r rootfs) checkMountPoints(volumes []model.VolumeMount) error {
 	for _, v := range volumes {
-		hides := func(o muster.VolumeMount) bool { return o.Path != v.Path && muster.Within(v.Path, o.Path) }
+		hides := func(o model.VolumeMount) bool { return o.Path != v.Path && model.Within(v.Path, o.Path) }
 		if v.Name == "" || slices.ContainsFunc(volumes, hides) {
 			continue
 		}

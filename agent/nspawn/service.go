@@ -20,8 +20,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/pid1"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
-	"github.com/muster-cloud/muster/internal/pid1"
 )
 
 // searchPath is the default PATH.

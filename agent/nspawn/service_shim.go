@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Verbs of a process's supervisor, and the descriptor that it inherits in addition to those of a machine's.
@@ -203,7 +203,7 @@ func (m machine) judgeService(r serviceRecord, end serviceEnd) serviceEnding {
 	case end.withMachine, errors.Is(end.failure, errMachineEnded), r.machineEnded(end.status):
 		e.Reason, e.Cause = "ended with its instance", driver.Machine
 	case end.failure != nil:
-		e.Code, e.Reason = nil, muster.Printable(couldNotStart+end.failure.Error(), muster.MaxReasonBytes)
+		e.Code, e.Reason = nil, model.Printable(couldNotStart+end.failure.Error(), model.MaxReasonBytes)
 	case e.OOM && (e.Code == nil || *e.Code != 0):
 		e.Reason = "out of memory"
 	case end.status == nil:

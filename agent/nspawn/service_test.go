@@ -13,12 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/check"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/agent/proc"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestService_FromItsURLToItsPort puts together what an agent does for a service: its artifact fetched and unpacked, its
@@ -52,7 +52,7 @@ func TestService_FromItsURLToItsPort(t *testing.T) {
 	group.Go(func() { _ = keeper.Run(ctx) })
 	spec := proc.Spec{
 		ProcessSpec: driver.ProcessSpec{ProcessRef: driver.ProcessRef{Machine: m, Name: "svc-1"}, Command: []string{"./run"}, Dir: installed.Dir},
-		Generation:  1, Restart: muster.RestartPolicy{When: muster.RestartAlways, Backoff: 10 * time.Millisecond},
+		Generation:  1, Restart: model.RestartPolicy{When: model.RestartAlways, Backoff: 10 * time.Millisecond},
 	}
 	keeper.Keep(spec)
 	running := func(restarts int) proc.Status {
@@ -72,13 +72,13 @@ func TestService_FromItsURLToItsPort(t *testing.T) {
 	publisher := network.NewPublisher(d.Network(), network.PublisherOptions{})
 	defer publisher.Close()
 	addr := netip.MustParsePrefix(instance.Addr).Addr()
-	port, err := publisher.Publish(network.Publication{Owner: "svc-1", Protocol: muster.TCP, To: netip.AddrPortFrom(addr, 8080)})
+	port, err := publisher.Publish(network.Publication{Owner: "svc-1", Protocol: model.TCP, To: netip.AddrPortFrom(addr, 8080)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	probe := probeOf(d, m)
 	probe.Addr, probe.Port = addr, 8080
-	healthy := check.New(check.Options{Probe: probe, Checks: []muster.Check{{Name: "web", Kind: muster.HTTPCheck, Body: "is well", Tries: 10, Pause: 100 * time.Millisecond}}})
+	healthy := check.New(check.Options{Probe: probe, Checks: []model.Check{{Name: "web", Kind: model.HTTPCheck, Body: "is well", Tries: 10, Pause: 100 * time.Millisecond}}})
 	group.Go(func() { _ = healthy.Run(ctx) })
 
 	first := running(0)
@@ -98,7 +98,7 @@ func TestService_FromItsURLToItsPort(t *testing.T) {
 	for deadline := time.Now().Add(grace); !healthy.Ran() && time.Now().Before(deadline); {
 		time.Sleep(5 * time.Millisecond)
 	}
-	if r := healthy.Results()[0]; r.Status != muster.CheckOK {
+	if r := healthy.Results()[0]; r.Status != model.CheckOK {
 		t.Errorf("its check found %+v", r)
 	}
 	if log := logged(t, d, spec.ProcessRef); strings.Count(log, "began\n") != 2 {

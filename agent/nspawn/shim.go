@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/internal/thread"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Verbs of the supervisor, and the descriptors that it inherits: only the standard ones, because systemd gives a unit
@@ -249,7 +249,7 @@ func (s *supervisor) await(conn *net.UnixConn, wait func()) error {
 	stopKeeping := s.keepDeadlines()
 	err := s.loop(signals, notices)
 	if stopKeeping() {
-		s.result.reason = muster.LeaseExpired
+		s.result.reason = model.LeaseExpired
 	}
 	if err != nil {
 		err = errors.Join(err, s.record.Group.Kill())

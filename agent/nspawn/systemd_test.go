@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/internal/test/load"
-	"github.com/muster-cloud/muster/internal/testhost"
+	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/model"
 )
 
 // testBinary is this test's on a host.
@@ -237,7 +237,7 @@ func TestCheck_Launchers(t *testing.T) {
 		nspawn.Direct:  "",
 	} {
 		err := nspawn.New(nspawn.Options{StateDir: "/var/tmp", Launcher: launcher}).Check(t.Context())
-		if want == "" && err != nil || want != "" && (muster.CodeOf(err) == "" || !strings.Contains(err.Error(), want)) {
+		if want == "" && err != nil || want != "" && (model.CodeOf(err) == "" || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: %v, want %q", launcher, err, want)
 		}
 	}

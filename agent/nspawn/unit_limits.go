@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // liftRestrictions is the command that lifts restrictions which earlier releases set for the agent's unit.
@@ -15,7 +15,7 @@ const liftRestrictions = `d=/etc/systemd/system/muster-agent.service.d; mkdir -p
 
 // unitProblems reports a restriction of the agent that processes of services inherit: memory cannot be both writable
 // and executable, which every just-in-time compiler needs.
-func unitProblems() []muster.NodeConditionInput {
+func unitProblems() []model.NodeConditionInput {
 	const readWriteExecute = unix.PROT_READ | unix.PROT_WRITE | unix.PROT_EXEC
 	page, err := unix.Mmap(-1, 0, unix.Getpagesize(), readWriteExecute, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err == nil {
@@ -24,8 +24,8 @@ func unitProblems() []muster.NodeConditionInput {
 	if !errors.Is(err, unix.EPERM) && !errors.Is(err, unix.EACCES) {
 		return nil
 	}
-	return []muster.NodeConditionInput{{
-		Code: muster.ServicesRestricted,
+	return []model.NodeConditionInput{{
+		Code: model.ServicesRestricted,
 		Message: "Node.js, Java, .NET and other programs with a JIT compiler crash as services on this node: " +
 			"they inherit MemoryDenyWriteExecute= from the agent's unit; remove it there, then restart the crashed services",
 		Fix: liftRestrictions,

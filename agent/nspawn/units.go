@@ -14,9 +14,9 @@ import (
 	systemd "github.com/coreos/go-systemd/v22/dbus"
 	"github.com/godbus/dbus/v5"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/internal/distro"
+	"github.com/muster-cloud/muster/model"
 )
 
 // stopTimeout is the time for a payload to end when systemd stops its unit, such as when the host shuts down.
@@ -35,10 +35,10 @@ func runsSystemd() bool { return exists("/run/systemd/system") }
 
 func (l units) check(ctx context.Context) error {
 	if !runsSystemd() {
-		return muster.Errorf(muster.Unavailable, "systemd does not run this host: use --launcher direct")
+		return model.Errorf(model.Unavailable, "systemd does not run this host: use --launcher direct")
 	}
 	if !sliceName.MatchString(l.opts.CgroupPrefix) {
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"%.80q is not a valid name for a systemd slice: use letters, digits and single hyphens",
 			l.opts.CgroupPrefix)
 	}
@@ -48,7 +48,7 @@ func (l units) check(ctx context.Context) error {
 			return err
 		}
 		if host, err := os.Readlink("/proc/1/ns/" + kind); err == nil && host != own {
-			return muster.Errorf(muster.Unavailable, "the agent runs in its own %s namespace, so instances started by systemd would not see what the agent prepares for them: remove PrivateTmp=, ProtectSystem=, PrivateNetwork= and similar options from its unit, or use --launcher direct", kind)
+			return model.Errorf(model.Unavailable, "the agent runs in its own %s namespace, so instances started by systemd would not see what the agent prepares for them: remove PrivateTmp=, ProtectSystem=, PrivateNetwork= and similar options from its unit, or use --launcher direct", kind)
 		}
 	}
 	if err := callSystemd(ctx, func(context.Context, *systemd.Conn) error { return nil }); err != nil {
@@ -70,7 +70,7 @@ func callSystemd(ctx context.Context, call func(context.Context, *systemd.Conn) 
 		return ctx.Err()
 	}
 	if err != nil {
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"systemd does not answer: %s, and see systemctl status dbus: %w", distro.Install("dbus"), err)
 	}
 	if err = call(bounded, conn); ctx.Err() != nil { // the call failed because ctx ended

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster/internal/testhost"
+	"github.com/muster-cloud/muster/internal/test/testhost"
 )
 
 // TestSystemd_RefusesRestart tries each way to restart a machine's unit. The machine runs on, and can still be stopped.

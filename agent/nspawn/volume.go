@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
 )
 
 // bind is a directory or file of the host that is mounted into a machine.
@@ -41,7 +41,7 @@ func (d *Driver) Volumes(context.Context) ([]string, error) {
 	names := []string{}
 	for _, entry := range entries {
 		name := strings.TrimPrefix(entry.Name(), gone)
-		if entry.IsDir() && muster.CheckName("name", name) == nil {
+		if entry.IsDir() && model.CheckName("name", name) == nil {
 			names = append(names, name)
 		}
 	}
@@ -52,7 +52,7 @@ func (d *Driver) Volumes(context.Context) ([]string, error) {
 // RemoveVolume deletes a volume and its content. If ctx ends first, the volume is still listed, and the next call
 // continues.
 func (d *Driver) RemoveVolume(ctx context.Context, name string) error {
-	if err := muster.CheckName("name", name); err != nil {
+	if err := model.CheckName("name", name); err != nil {
 		return err
 	}
 	trash := filepath.Join(d.volumesDir(), gone+name)
@@ -72,7 +72,7 @@ func (d *Driver) VolumesDir() (string, error) {
 
 // VolumeUsage implements driver.VolumeSizes.
 func (d *Driver) VolumeUsage(ctx context.Context, name string) (int64, error) {
-	if err := muster.CheckName("name", name); err != nil {
+	if err := model.CheckName("name", name); err != nil {
 		return 0, err
 	}
 	return usedBelow(ctx, filepath.Join(d.volumesDir(), name))
@@ -80,7 +80,7 @@ func (d *Driver) VolumeUsage(ctx context.Context, name string) (int64, error) {
 
 // RenameVolume implements driver.VolumeFiles.
 func (d *Driver) RenameVolume(_ context.Context, from, to string) error {
-	if err := errors.Join(muster.CheckName("from", from), muster.CheckName("to", to)); err != nil {
+	if err := errors.Join(model.CheckName("from", from), model.CheckName("to", to)); err != nil {
 		return err
 	}
 	if exists(filepath.Join(d.volumesDir(), to)) {
@@ -215,25 +215,25 @@ func (d *Driver) binds(spec driver.Spec) ([]bind, error) {
 // allowed checks that a host path is inside of an allowed one, also after following all links. It returns the allowed
 // path and the rest, relative to it.
 func (d *Driver) allowed(path string) (root, rel string, err error) {
-	if !slices.ContainsFunc(d.opts.HostPaths, func(dir string) bool { return muster.Within(path, dir) }) {
-		return "", "", muster.Errorf(muster.Forbidden, "the host path %s is not allowed on this node: start its agent with --allow-host-path %s, or use a named volume", path, path)
+	if !slices.ContainsFunc(d.opts.HostPaths, func(dir string) bool { return model.Within(path, dir) }) {
+		return "", "", model.Errorf(model.Forbidden, "the host path %s is not allowed on this node: start its agent with --allow-host-path %s, or use a named volume", path, path)
 	}
 	real, err := filepath.EvalSymlinks(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", "", muster.Errorf(muster.NotFound, "the host path %s does not exist: create it on the node", path)
+		return "", "", model.Errorf(model.NotFound, "the host path %s does not exist: create it on the node", path)
 	}
 	if err != nil {
 		return "", "", fmt.Errorf("the host path %s: %w", path, err)
 	}
 	for _, dir := range d.opts.HostPaths {
 		root, err := filepath.EvalSymlinks(dir)
-		if err != nil || !muster.Within(real, root) {
+		if err != nil || !model.Within(real, root) {
 			continue
 		}
 		rel, err := filepath.Rel(root, real)
 		return root, rel, err
 	}
-	return "", "", muster.Errorf(muster.Forbidden, "the host path %s resolves to %s, which is not allowed on this node: start its agent with --allow-host-path %s, or remove the link", path, real, real)
+	return "", "", model.Errorf(model.Forbidden, "the host path %s resolves to %s, which is not allowed on this node: start its agent with --allow-host-path %s, or remove the link", path, real, real)
 }
 
 // stagedAt returns where the supervisor mounts a machine's n-th bind, for systemd-nspawn to mount it from there.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // volumeGrant is a named, writable volume that the user of a process may become the owner of.
@@ -25,7 +25,7 @@ type volumeGrant struct {
 
 // volumeGrants returns the grants for a process that starts in a machine.
 func (d *Driver) volumeGrants(r record, ref driver.ProcessRef) ([]volumeGrant, error) {
-	writable := func(v muster.VolumeMount) bool { return v.Name != "" && !v.ReadOnly }
+	writable := func(v model.VolumeMount) bool { return v.Name != "" && !v.ReadOnly }
 	if !slices.ContainsFunc(r.Spec.Volumes, writable) || len(r.Binds) != len(r.Spec.Volumes) {
 		return nil, nil
 	}
@@ -49,7 +49,7 @@ func (d *Driver) volumeGrants(r record, ref driver.ProcessRef) ([]volumeGrant, e
 		if !writable(v) {
 			continue
 		}
-		same := func(other muster.VolumeMount) bool { return writable(other) && other.Name == v.Name }
+		same := func(other model.VolumeMount) bool { return writable(other) && other.Name == v.Name }
 		shared := hasNeighbour || slices.ContainsFunc(machines, func(m driver.Status) bool {
 			return m.Spec.Machine != ref.Machine && m.State != driver.Exited &&
 				slices.ContainsFunc(m.Spec.Volumes, same)
@@ -194,7 +194,7 @@ func (s *volumeScan) entry(name string, depth int) error {
 		return err
 	}
 	at := path.Join(s.grant.Bind.At, name)
-	leadsToMount := slices.ContainsFunc(s.grant.Mounts, func(mount string) bool { return muster.Within(mount, at) })
+	leadsToMount := slices.ContainsFunc(s.grant.Mounts, func(mount string) bool { return model.Within(mount, at) })
 	switch owner := statOf(info).Uid; {
 	case owner == s.uid:
 	case at == driver.ArtifactsDir && owner == 0 && info.IsDir(): // artifacts stay root's

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/model"
 )
 
 // writeAs runs a service that appends to /data/db, and returns its output.
@@ -49,7 +49,7 @@ func TestVolumes_HostPathsAndReadOnlyOnesKeepTheirOwner(t *testing.T) {
 	h := volumeHost(t, "mkdir host; : >host/seed", "")
 	d := h.open()
 	spec := h.withData("a", "sleep 600")
-	spec.Volumes = append(spec.Volumes, hostDir(h.shared())[0], muster.VolumeMount{Name: "ro", Path: "/data/in/ro", ReadOnly: true})
+	spec.Volumes = append(spec.Volumes, hostDir(h.shared())[0], model.VolumeMount{Name: "ro", Path: "/data/in/ro", ReadOnly: true})
 	writeAs(t, d, run(t, d, spec).Spec.Machine, "70")
 	if got := h.shell(t, "volumes", "stat -c %u data ro $SHARED; ls -A $SHARED"); got != "70\n0\n0\n" {
 		t.Errorf("the owners and the files of the host path are %q", got)
@@ -83,7 +83,7 @@ func TestVolumes_DirectoriesAboveAMountBelongToTheUser(t *testing.T) {
 			h := volumeHost(t, "", c.volume)
 			d := h.open()
 			spec := h.withData("a", "sleep 600")
-			spec.Volumes = append(spec.Volumes, muster.VolumeMount{Name: "logs", Path: "/data/a/b/logs"})
+			spec.Volumes = append(spec.Volumes, model.VolumeMount{Name: "logs", Path: "/data/a/b/logs"})
 			writeAs(t, d, run(t, d, spec).Spec.Machine, "70")
 			if got := h.shell(t, "volumes/data", "stat -c %u a a/b"); got != c.owners {
 				t.Errorf("the owners are %q, want %q", got, c.owners)

@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // volumeHost returns a host after a script has run in its image, and another in its volume "data".
@@ -28,7 +28,7 @@ func volumeHost(t *testing.T, image, volume string) *host {
 // withData returns a machine that has the volume "data" at /data.
 func (h *host) withData(name, script string) driver.Spec {
 	spec := h.spec(name, script)
-	spec.Volumes = []muster.VolumeMount{{Name: "data", Path: "/data"}}
+	spec.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
 	return spec
 }
 
@@ -74,7 +74,7 @@ func TestDisk_WithASeededVolume(t *testing.T) {
 	t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
 	h.shell(t, "volumes/data", "mkdir lost+found")
 	spec := h.withData("a", "cmp /data/large /bin/busybox && cat /data/a")
-	spec.DiskLimitMB = muster.MinDiskLimitMB
+	spec.DiskLimitMB = model.MinDiskLimitMB
 	if _, err := d.Launch(t.Context(), spec); !errors.Is(err, unix.ENOSPC) {
 		t.Fatalf("launched with a volume that is too small: %v", err)
 	} else if !strings.Contains(err.Error(), `the volume data: write "/data/large": no space left on device: free`) {

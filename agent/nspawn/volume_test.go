@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/agent/nspawn"
+	"github.com/muster-cloud/muster/model"
 )
 
 // put makes a file below the directory that machines are allowed.
@@ -29,8 +29,8 @@ func (h *host) put(t *testing.T, name, text string) string {
 }
 
 // hostDir is a mount of a host path.
-func hostDir(path string) []muster.VolumeMount {
-	return []muster.VolumeMount{{HostPath: path, Path: "/host"}}
+func hostDir(path string) []model.VolumeMount {
+	return []model.VolumeMount{{HostPath: path, Path: "/host"}}
 }
 
 func TestVolumes_LinksLeadNowhere(t *testing.T) {
@@ -107,7 +107,7 @@ func TestVolumes_FilesAndOddPaths(t *testing.T) {
 	file := h.put(t, "a file: of \\words", "words")
 	spec := h.spec("a", "cat '/etc/a b:c\\d'; echo more >>'/etc/a b:c\\d' || echo shut; echo kept >'/data:1/x'; cat '/data:1/in/y'")
 	h.put(t, "dir/y", "nested")
-	spec.Volumes = []muster.VolumeMount{
+	spec.Volumes = []model.VolumeMount{
 		{HostPath: file, Path: "/etc/a b:c\\d", ReadOnly: true},
 		{HostPath: filepath.Join(h.shared(), "dir"), Path: "/data:1/in"},
 		{Name: "Data_1.x", Path: "/data:1"},
@@ -174,7 +174,7 @@ func TestVolumes_OutliveEverybodysDeath(t *testing.T) {
 	h := newHost(t)
 	d := h.open()
 	spec := h.spec("a", "echo words >/data/kept; echo ready; while :; do sleep 60; done")
-	spec.Volumes = []muster.VolumeMount{{Name: "data", Path: "/data"}}
+	spec.Volumes = []model.VolumeMount{{Name: "data", Path: "/data"}}
 	run(t, d, spec)
 	await(t, d, spec.Machine, func(driver.Status) bool { return strings.Contains(h.console(spec.Machine), "ready") })
 	for _, pid := range processes(h.prefix) {

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // kind is the desired state of a process.
@@ -139,7 +139,7 @@ func (k *keeper) pass(ctx context.Context, w want) (wait time.Duration, done boo
 		wait, err = k.keep(ctx, w)
 	}
 	if err != nil && ctx.Err() == nil {
-		now, reason := k.current(), muster.Storable(err.Error(), muster.MaxReasonBytes)
+		now, reason := k.current(), model.Storable(err.Error(), model.MaxReasonBytes)
 		if now.Reason != reason { // log it once, because attempts can follow each other quickly
 			k.s.o.Logger.Warn("a process cannot be brought to its desired state", "process", k.ref.String(), "err", err)
 		}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Memory is the state of a process that must survive restarts of the agent, so that the restart policy holds. The
@@ -57,7 +57,7 @@ type Decision struct {
 
 // Decide applies the restart policy to a process that has ended and should run. It is a pure function of the policy and
 // the driver's status.
-func Decide(policy muster.RestartPolicy, p driver.ProcessStatus) Decision {
+func Decide(policy model.RestartPolicy, p driver.ProcessStatus) Decision {
 	policy = policy.WithDefaults()
 	m := memoryOf(&p)
 	if p.Cause != driver.Itself { // it was stopped, or its instance ended
@@ -69,7 +69,7 @@ func Decide(policy muster.RestartPolicy, p driver.ProcessStatus) Decision {
 	}
 	failed := p.ExitCode == nil || *p.ExitCode != 0
 	reason := withOutput(p)
-	if policy.When == muster.RestartNever || policy.When == muster.RestartOnFailure && !failed {
+	if policy.When == model.RestartNever || policy.When == model.RestartOnFailure && !failed {
 		return Decision{Failed: failed, Reason: reason}
 	}
 	recent := within(m.Recent, p.Ended.Add(-policy.Window), p.Ended)
@@ -138,7 +138,7 @@ func (k *keeper) start(ctx context.Context, w want, m Memory) (wait time.Duratio
 	}
 	p, err := k.s.o.Driver.StartProcess(ctx, spec)
 	switch {
-	case errors.Is(err, driver.ErrNotFound) || muster.CodeOf(err) == muster.Conflict:
+	case errors.Is(err, driver.ErrNotFound) || model.CodeOf(err) == model.Conflict:
 		k.tell(Status{State: Starting, Generation: m.Generation, Restarts: m.Restarts, Reason: "its instance does not run"})
 		return k.s.o.Retry, nil
 	case err != nil:
@@ -189,5 +189,5 @@ func withOutput(p driver.ProcessStatus) string {
 		return p.Reason
 	}
 	const longest = 600 // bytes of output
-	return p.Reason + ": " + muster.Printable(text, longest)
+	return p.Reason + ": " + model.Printable(text, longest)
 }

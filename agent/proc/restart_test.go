@@ -8,9 +8,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/proc"
+	"github.com/muster-cloud/muster/model"
 )
 
 // ended is a process that ended by itself a minute after its start, with a memory.
@@ -29,32 +29,32 @@ func TestDecide(t *testing.T) {
 	at := ended(nil, proc.Memory{}).Ended
 	ago := func(d time.Duration) int64 { return at.Add(-d).UnixMilli() }
 	for name, c := range map[string]struct {
-		policy muster.RestartPolicy
+		policy model.RestartPolicy
 		p      driver.ProcessStatus
 		start  bool
 		pause  time.Duration
 		failed bool
 		reason string
 	}{
-		"always, with success":          {muster.RestartPolicy{When: muster.RestartAlways}, ended(&zero, proc.Memory{}), true, time.Second, false, last},
-		"always, with failure":          {muster.RestartPolicy{When: muster.RestartAlways}, ended(&one, proc.Memory{}), true, time.Second, false, last},
-		"on failure, with success":      {muster.RestartPolicy{When: muster.RestartOnFailure}, ended(&zero, proc.Memory{}), false, 0, false, last},
-		"on failure, with failure":      {muster.RestartPolicy{When: muster.RestartOnFailure}, ended(&one, proc.Memory{}), true, time.Second, false, last},
-		"on failure, by a signal":       {muster.RestartPolicy{When: muster.RestartOnFailure}, ended(nil, proc.Memory{}), true, time.Second, false, last},
-		"never, with success":           {muster.RestartPolicy{When: muster.RestartNever}, ended(&zero, proc.Memory{}), false, 0, false, last},
-		"never, with failure":           {muster.RestartPolicy{When: muster.RestartNever}, ended(&one, proc.Memory{}), false, 0, true, last},
-		"by default, with failure":      {muster.RestartPolicy{}, ended(&one, proc.Memory{}), true, time.Second, false, last},
-		"the pause doubles":             {muster.RestartPolicy{}, ended(&one, proc.Memory{Pause: 8 * time.Second}), true, 16 * time.Second, false, last},
-		"to the longest":                {muster.RestartPolicy{}, ended(&one, proc.Memory{Pause: 50 * time.Second}), true, time.Minute, false, last},
-		"it ran long enough":            {muster.RestartPolicy{Window: time.Minute}, ended(&one, proc.Memory{Pause: 50 * time.Second}), true, time.Second, false, last},
-		"too often":                     {muster.RestartPolicy{Attempts: 2}, ended(&one, proc.Memory{Recent: []int64{ago(9 * time.Minute), ago(time.Minute)}}), false, 0, true, "gave up after 2 restarts in 10m: " + last},
-		"too often, but not lately":     {muster.RestartPolicy{Attempts: 2}, ended(&one, proc.Memory{Recent: []int64{ago(11 * time.Minute), ago(time.Minute)}}), true, time.Second, false, last},
-		"too often, by a signal":        {muster.RestartPolicy{Attempts: 1}, driver.ProcessStatus{Spec: ended(nil, proc.Memory{Recent: []int64{ago(time.Minute)}}).Spec, Cause: driver.Itself, Reason: "killed by signal 11", Ended: at}, false, 0, true, "gave up after 1 restart in 10m: killed by signal 11"},
-		"before the clock was set back": {muster.RestartPolicy{Attempts: 2}, ended(&one, proc.Memory{Recent: []int64{ago(-time.Hour), ago(-59 * time.Minute)}}), true, time.Second, false, last},
-		"without end":                   {muster.RestartPolicy{Attempts: -1}, ended(&one, proc.Memory{Restarts: 99, Pause: time.Minute}), true, time.Minute, false, last},
-		"a memory that is damaged":      {muster.RestartPolicy{}, driver.ProcessStatus{Spec: driver.ProcessSpec{Note: "{"}, Reason: "r", Ended: at}, true, time.Second, false, "r"},
-		"with its machine":              {muster.RestartPolicy{When: muster.RestartNever}, driver.ProcessStatus{Cause: driver.Machine, Reason: "ended with its instance", Ended: at}, true, time.Second, false, "ended with its instance"},
-		"stopped, and now wanted again": {muster.RestartPolicy{When: muster.RestartNever}, driver.ProcessStatus{Cause: driver.Stopped, Reason: "stopped", Ended: at}, true, 0, false, "stopped"},
+		"always, with success":          {model.RestartPolicy{When: model.RestartAlways}, ended(&zero, proc.Memory{}), true, time.Second, false, last},
+		"always, with failure":          {model.RestartPolicy{When: model.RestartAlways}, ended(&one, proc.Memory{}), true, time.Second, false, last},
+		"on failure, with success":      {model.RestartPolicy{When: model.RestartOnFailure}, ended(&zero, proc.Memory{}), false, 0, false, last},
+		"on failure, with failure":      {model.RestartPolicy{When: model.RestartOnFailure}, ended(&one, proc.Memory{}), true, time.Second, false, last},
+		"on failure, by a signal":       {model.RestartPolicy{When: model.RestartOnFailure}, ended(nil, proc.Memory{}), true, time.Second, false, last},
+		"never, with success":           {model.RestartPolicy{When: model.RestartNever}, ended(&zero, proc.Memory{}), false, 0, false, last},
+		"never, with failure":           {model.RestartPolicy{When: model.RestartNever}, ended(&one, proc.Memory{}), false, 0, true, last},
+		"by default, with failure":      {model.RestartPolicy{}, ended(&one, proc.Memory{}), true, time.Second, false, last},
+		"the pause doubles":             {model.RestartPolicy{}, ended(&one, proc.Memory{Pause: 8 * time.Second}), true, 16 * time.Second, false, last},
+		"to the longest":                {model.RestartPolicy{}, ended(&one, proc.Memory{Pause: 50 * time.Second}), true, time.Minute, false, last},
+		"it ran long enough":            {model.RestartPolicy{Window: time.Minute}, ended(&one, proc.Memory{Pause: 50 * time.Second}), true, time.Second, false, last},
+		"too often":                     {model.RestartPolicy{Attempts: 2}, ended(&one, proc.Memory{Recent: []int64{ago(9 * time.Minute), ago(time.Minute)}}), false, 0, true, "gave up after 2 restarts in 10m: " + last},
+		"too often, but not lately":     {model.RestartPolicy{Attempts: 2}, ended(&one, proc.Memory{Recent: []int64{ago(11 * time.Minute), ago(time.Minute)}}), true, time.Second, false, last},
+		"too often, by a signal":        {model.RestartPolicy{Attempts: 1}, driver.ProcessStatus{Spec: ended(nil, proc.Memory{Recent: []int64{ago(time.Minute)}}).Spec, Cause: driver.Itself, Reason: "killed by signal 11", Ended: at}, false, 0, true, "gave up after 1 restart in 10m: killed by signal 11"},
+		"before the clock was set back": {model.RestartPolicy{Attempts: 2}, ended(&one, proc.Memory{Recent: []int64{ago(-time.Hour), ago(-59 * time.Minute)}}), true, time.Second, false, last},
+		"without end":                   {model.RestartPolicy{Attempts: -1}, ended(&one, proc.Memory{Restarts: 99, Pause: time.Minute}), true, time.Minute, false, last},
+		"a memory that is damaged":      {model.RestartPolicy{}, driver.ProcessStatus{Spec: driver.ProcessSpec{Note: "{"}, Reason: "r", Ended: at}, true, time.Second, false, "r"},
+		"with its machine":              {model.RestartPolicy{When: model.RestartNever}, driver.ProcessStatus{Cause: driver.Machine, Reason: "ended with its instance", Ended: at}, true, time.Second, false, "ended with its instance"},
+		"stopped, and now wanted again": {model.RestartPolicy{When: model.RestartNever}, driver.ProcessStatus{Cause: driver.Stopped, Reason: "stopped", Ended: at}, true, 0, false, "stopped"},
 	} {
 		got := proc.Decide(c.policy, c.p)
 		if got.Start != c.start || got.Pause != c.pause || got.Failed != c.failed || got.Reason != c.reason {
@@ -66,8 +66,8 @@ func TestDecide(t *testing.T) {
 // TestDecide_NeverMoreThanThePolicyAllows lets a process end again and again, and counts.
 func TestDecide_NeverMoreThanThePolicyAllows(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		policy := muster.RestartPolicy{
-			When:     muster.RestartAlways,
+		policy := model.RestartPolicy{
+			When:     model.RestartAlways,
 			Backoff:  time.Duration(rapid.IntRange(1, 5000).Draw(t, "backoff")) * time.Millisecond,
 			Attempts: rapid.IntRange(1, 8).Draw(t, "attempts"),
 			Window:   time.Duration(rapid.IntRange(1, 120).Draw(t, "window")) * time.Second,

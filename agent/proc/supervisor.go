@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // State is the state of a supervised process.
@@ -32,10 +32,10 @@ const (
 type Spec struct {
 	driver.ProcessSpec // Note is reserved for the Supervisor
 
-	Generation int64                // a higher one than that of the running process restarts it
-	Artifact   string               // SHA-256 checksum of its artifact; stored with the process
-	Restart    muster.RestartPolicy // applies when it ends by itself
-	Stop       driver.Stop          // how it is stopped; Grace 0: 10 s
+	Generation int64               // a higher one than that of the running process restarts it
+	Artifact   string              // SHA-256 checksum of its artifact; stored with the process
+	Restart    model.RestartPolicy // applies when it ends by itself
+	Stop       driver.Stop         // how it is stopped; Grace 0: 10 s
 }
 
 // Status is the present status of a process.

@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
 	"github.com/muster-cloud/muster/agent/proc"
+	"github.com/muster-cloud/muster/model"
 )
 
 // scene is a host with one machine, and a Supervisor at work.
@@ -81,7 +81,7 @@ func TestSupervisor_RestartsWithBackoffAndGivesUp(t *testing.T) {
 	play(t, func(t *testing.T, s *scene) {
 		s.supervise(t, func(p *proc.Supervisor) {
 			want := spec(1, "exit", "7", "broken")
-			want.Restart = muster.RestartPolicy{Attempts: 3}
+			want.Restart = model.RestartPolicy{Attempts: 3}
 			p.Keep(want)
 			check(t, p, proc.Waiting, 0, "exited with status 7: broken")
 			for i, pause := range []time.Duration{time.Second, 2 * time.Second} {
@@ -138,7 +138,7 @@ func TestSupervisor_StartsAgainWhatDies(t *testing.T) {
 func TestSupervisor_GoesOnWhereAnotherWas(t *testing.T) {
 	play(t, func(t *testing.T, s *scene) {
 		want := spec(1, "exit", "7", "broken")
-		want.Restart = muster.RestartPolicy{Attempts: 3}
+		want.Restart = model.RestartPolicy{Attempts: 3}
 		s.supervise(t, func(p *proc.Supervisor) {
 			p.Keep(want)
 			time.Sleep(1500 * time.Millisecond)
@@ -226,7 +226,7 @@ func TestSupervisor_FollowsItsInstance(t *testing.T) {
 	play(t, func(t *testing.T, s *scene) {
 		s.supervise(t, func(p *proc.Supervisor) {
 			want := spec(1, "idle")
-			want.Restart = muster.RestartPolicy{When: muster.RestartNever}
+			want.Restart = model.RestartPolicy{When: model.RestartNever}
 			p.Keep(want)
 			check(t, p, proc.Running, 0, "")
 			if _, err := s.fake.Stop(t.Context(), ref.Machine, time.Minute); err != nil {

@@ -19,11 +19,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/image"
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Options describe the agent to check the machine for.
@@ -187,7 +187,7 @@ func lookAtServer(ctx context.Context, o Options) Server {
 	case err == nil:
 		s.Version = info.Version
 	// it answers, and an agent needs other permissions
-	case muster.CodeOf(err) == muster.Unauthenticated, muster.CodeOf(err) == muster.Forbidden:
+	case model.CodeOf(err) == model.Unauthenticated, model.CodeOf(err) == model.Forbidden:
 		s.Refused = true
 	default:
 		s.Err = err

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 //go:embed remote.sh
@@ -66,7 +66,7 @@ func Connect(ctx context.Context, l Login) (*Connection, error) {
 		return nil, err
 	}
 	if err := c.ssh.Start(); err != nil {
-		return nil, muster.Errorf(muster.Invalid, "the program ssh cannot be started: %w; install openssh-client", err)
+		return nil, model.Errorf(model.Invalid, "the program ssh cannot be started: %w; install openssh-client", err)
 	}
 	c.in, c.out = in, bufio.NewScanner(out)
 	text := "servers='" + strings.Join(l.Servers, " ") + "'\n" + script

@@ -15,9 +15,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli/machine"
 	"github.com/muster-cloud/muster/examples/systemd"
+	"github.com/muster-cloud/muster/model"
 )
 
 // pretendSSH puts a program named ssh first into PATH. It stores its arguments and input in the returned directory and
@@ -168,7 +168,7 @@ func TestConnection_Install_Fails(t *testing.T) {
 
 func TestChoose(t *testing.T) {
 	type facts = machine.Facts
-	const conflict, invalid = muster.Conflict, muster.Invalid
+	const conflict, invalid = model.Conflict, model.Invalid
 	dir := t.TempDir()
 	for _, name := range []string{"muster_1.0_amd64.deb", "muster_1.0_arm64.deb", "muster-1.0-1.aarch64.rpm"} {
 		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
@@ -180,7 +180,7 @@ func TestChoose(t *testing.T) {
 		change   func(*facts)
 		packages string
 		want     string // part of the error, or the name of the package
-		code     muster.Code
+		code     model.Code
 	}{
 		"this program":      {},
 		"no systemd":        {func(f *facts) { f.Systemd = 0 }, "", "is not run by systemd", conflict},
@@ -199,7 +199,7 @@ func TestChoose(t *testing.T) {
 				c.change(&f)
 			}
 			p, err := machine.Choose(f, c.packages)
-			if muster.CodeOf(err) != c.code || err != nil && !strings.Contains(err.Error(), c.want) {
+			if model.CodeOf(err) != c.code || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("it is %v, want %s %q", err, c.code, c.want)
 			}
 			if err == nil && c.want != "" && !strings.HasSuffix(p.Package, c.want) {

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/examples/systemd"
+	"github.com/muster-cloud/muster/model"
 )
 
 // minSystemd is the oldest version of systemd that muster works with.
@@ -40,19 +40,19 @@ func archNames() map[string]string {
 func Choose(f Facts, packages string) (Payload, error) {
 	switch {
 	case f.Systemd == 0:
-		return Payload{}, muster.Errorf(muster.Conflict,
+		return Payload{}, model.Errorf(model.Conflict,
 			"%s is not run by systemd; install muster there as docs/install.md says", f.System)
 	case f.Systemd < minSystemd:
-		return Payload{}, muster.Errorf(muster.Conflict,
+		return Payload{}, model.Errorf(model.Conflict,
 			"%s has systemd %d, and muster needs %d or later; upgrade the machine", f.System, f.Systemd, minSystemd)
 	case packages != "" && f.Installed == "program":
-		return Payload{}, muster.Errorf(muster.Conflict,
+		return Payload{}, model.Errorf(model.Conflict,
 			"muster is installed there without a package; leave out --package")
 	case packages == "" && f.Installed == "package":
-		return Payload{}, muster.Errorf(muster.Conflict,
+		return Payload{}, model.Errorf(model.Conflict,
 			"muster is installed there from a package; upgrade it with --package FILE, from make package")
 	case packages == "" && f.Arch != runtime.GOARCH:
-		return Payload{}, muster.Errorf(muster.Conflict,
+		return Payload{}, model.Errorf(model.Conflict,
 			"the machine is %s, and this program is for %s; run make package in a checkout, then add the machine with "+
 				"--package bin/packages", f.Arch, runtime.GOARCH)
 	case packages == "":
@@ -66,10 +66,10 @@ func Choose(f Facts, packages string) (Payload, error) {
 func findPackage(f Facts, path string) (string, error) {
 	paths := []string{path}
 	if info, err := os.Stat(path); err != nil {
-		return "", muster.Errorf(muster.Invalid, "--package: %w", err)
+		return "", model.Errorf(model.Invalid, "--package: %w", err)
 	} else if info.IsDir() {
 		if paths, err = filepath.Glob(filepath.Join(path, "muster*")); err != nil {
-			return "", muster.Errorf(muster.Invalid, "--package: %w", err)
+			return "", model.Errorf(model.Invalid, "--package: %w", err)
 		}
 	}
 	var fitting []string
@@ -82,13 +82,13 @@ func findPackage(f Facts, path string) (string, error) {
 	}
 	switch len(fitting) {
 	case 0:
-		return "", muster.Errorf(muster.Invalid,
+		return "", model.Errorf(model.Invalid,
 			"%s has no %s package for %s, which the machine needs; run make package in a checkout and give --package "+
 				"bin/packages", path, f.Format, f.Arch)
 	case 1:
 		return fitting[0], nil
 	}
-	return "", muster.Errorf(muster.Invalid,
+	return "", model.Errorf(model.Invalid,
 		"%s fit the machine; name one with --package", strings.Join(fitting, " and "))
 }
 

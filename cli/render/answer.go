@@ -4,33 +4,33 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Answer has the registered entries at one moment.
 type Answer struct {
-	Entries  []*muster.Entry // sorted by muster.CompareEntries
-	Complete bool            // entries of other publishers are current; otherwise they are as of AsOf
+	Entries  []*model.Entry // sorted by model.CompareEntries
+	Complete bool           // entries of other publishers are current; otherwise they are as of AsOf
 	AsOf     time.Time
 }
 
 // AnswerOf converts the result of a lookup.
 func AnswerOf(found *client.Entries) *Answer {
-	a := &Answer{Complete: found.Complete, AsOf: found.AsOf, Entries: make([]*muster.Entry, 0, len(found.Entries))}
+	a := &Answer{Complete: found.Complete, AsOf: found.AsOf, Entries: make([]*model.Entry, 0, len(found.Entries))}
 	for _, e := range found.Entries {
 		a.Entries = append(a.Entries, entryOf(e))
 	}
-	slices.SortFunc(a.Entries, muster.CompareEntries)
+	slices.SortFunc(a.Entries, model.CompareEntries)
 	return a
 }
 
 // Select returns the entries that match a filter. An empty field or * matches anything.
-func (a *Answer) Select(f muster.RegistrationFilter) ([]*muster.Entry, error) {
+func (a *Answer) Select(f model.RegistrationFilter) ([]*model.Entry, error) {
 	if err := f.Normalise(); err != nil {
 		return nil, err
 	}
-	var found []*muster.Entry
+	var found []*model.Entry
 	for _, e := range a.Entries {
 		if f.Matches(&e.Registration) {
 			found = append(found, e)

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/cli/internal/yamlfile"
 	"github.com/muster-cloud/muster/internal/textfile"
-	"github.com/muster-cloud/muster/internal/yamlfile"
+	"github.com/muster-cloud/muster/model"
 )
 
 // maxConfig is the maximum size of a configuration file, in bytes.
@@ -38,7 +38,7 @@ type configTarget struct {
 func ReadConfig(path string) ([]Target, Options, error) {
 	c, err := decodeConfig(path)
 	if err != nil {
-		return nil, Options{}, muster.Errorf(muster.Invalid, "--config %w", err)
+		return nil, Options{}, model.Errorf(model.Invalid, "--config %w", err)
 	}
 	from := func(name string) string {
 		if name == "" || filepath.IsAbs(name) {

@@ -9,13 +9,13 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // DryRun writes the changes that Once would make as unified diffs. It changes nothing and runs no check or reload. It
 // returns an error if the guard would refuse the change.
 func (r *Renderer) DryRun(ctx context.Context, w io.Writer) error {
-	found, err := r.source.Registrations(ctx, muster.RegistrationFilter{}, false)
+	found, err := r.source.Registrations(ctx, model.RegistrationFilter{}, false)
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Entry is an entry of the discovery feed as templates see it.
@@ -48,27 +48,27 @@ func (e Entry) IPv6() bool {
 }
 
 // shown converts an entry for templates.
-func shown(e *muster.Entry) Entry {
+func shown(e *model.Entry) Entry {
 	out := Entry{
 		Cluster: e.Cluster, Protocol: e.Protocol, Service: e.Service, Address: e.Address, Priority: e.Priority,
 		Annotations: e.Annotations.Clone(), Own: e.Own, Origin: e.Origin, Owners: e.Owners,
-		Stale: e.Status == muster.EntryStale, RegisteredAt: e.RegisteredAt,
+		Stale: e.Status == model.EntryStale, RegisteredAt: e.RegisteredAt,
 	}
 	if e.Port != nil {
 		out.Port = *e.Port
 	}
 	if e.TTL != nil {
-		out.TTL = muster.FormatRegistrationTTL(*e.TTL)
+		out.TTL = model.FormatRegistrationTTL(*e.TTL)
 	}
 	return out
 }
 
 // entryOf converts an entry of the client.
-func entryOf(e *client.Entry) *muster.Entry {
-	out := &muster.Entry{
+func entryOf(e *client.Entry) *model.Entry {
+	out := &model.Entry{
 		Key: e.Key, Own: e.Own, Origin: e.Origin, Owners: e.Owners, Status: e.Status,
 		RegisteredAt: e.RegisteredAt, Revision: e.Revision,
-		Registration: muster.Registration{
+		Registration: model.Registration{
 			Cluster: e.Cluster, Protocol: e.Protocol, Service: e.Service,
 			Address: e.Address, Port: e.Port, Priority: e.Priority,
 		},
@@ -76,7 +76,7 @@ func entryOf(e *client.Entry) *muster.Entry {
 	if e.Annotations != nil {
 		out.Annotations = *e.Annotations
 	}
-	if ttl, err := muster.ParseRegistrationTTL("ttl", e.Ttl); err == nil {
+	if ttl, err := model.ParseRegistrationTTL("ttl", e.Ttl); err == nil {
 		out.TTL = &ttl
 	}
 	return out

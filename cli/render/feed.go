@@ -6,14 +6,14 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Source provides the registered entries. *client.Client implements it.
 type Source interface {
-	Registrations(ctx context.Context, f muster.RegistrationFilter, preferred bool) (*client.Entries, error)
-	WatchRegistrations(ctx context.Context, f *muster.RegistrationFilter, o client.WatchOptions, each func(client.Event) error) error
+	Registrations(ctx context.Context, f model.RegistrationFilter, preferred bool) (*client.Entries, error)
+	WatchRegistrations(ctx context.Context, f *model.RegistrationFilter, o client.WatchOptions, each func(client.Event) error) error
 }
 
 // feed tracks the registered entries from a watch.
@@ -21,12 +21,12 @@ type feed struct {
 	changed chan struct{} // has one element if entries changed since the last receive
 
 	mu      sync.Mutex
-	entries map[string]*muster.Entry // complete state by key
-	coming  map[string]*muster.Entry // state that is still being received; nil: none
+	entries map[string]*model.Entry // complete state by key
+	coming  map[string]*model.Entry // state that is still being received; nil: none
 }
 
 func newFeed() *feed {
-	return &feed{changed: make(chan struct{}, 1), coming: map[string]*muster.Entry{}}
+	return &feed{changed: make(chan struct{}, 1), coming: map[string]*model.Entry{}}
 }
 
 // take applies an event. A new state replaces the old one when it is complete.
@@ -35,8 +35,8 @@ func (f *feed) take(e client.Event) error {
 	defer f.mu.Unlock()
 	switch {
 	case e.Type == client.EventRestart:
-		f.coming = map[string]*muster.Entry{}
-	case e.Type == muster.EventSynced && f.coming != nil:
+		f.coming = map[string]*model.Entry{}
+	case e.Type == model.EventSynced && f.coming != nil:
 		f.entries, f.coming = f.coming, nil
 		f.tell()
 	case e.Registration == nil: // only advances the cursor
@@ -49,7 +49,7 @@ func (f *feed) take(e client.Event) error {
 	return nil
 }
 
-func (f *feed) apply(to map[string]*muster.Entry, e client.Event) {
+func (f *feed) apply(to map[string]*model.Entry, e client.Event) {
 	if e.Left {
 		delete(to, e.Registration.Key)
 		return
@@ -68,5 +68,5 @@ func (f *feed) tell() {
 func (f *feed) answer() *Answer {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return &Answer{Entries: muster.DistinctEntries(slices.SortedFunc(maps.Values(f.entries), muster.CompareEntries))}
+	return &Answer{Entries: model.DistinctEntries(slices.SortedFunc(maps.Values(f.entries), model.CompareEntries))}
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/Masterminds/sprig/v3"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // changing lists functions of sprig that return a different value each time, so that the file would change with each
@@ -102,12 +102,12 @@ func (l *lookups) registrations(args ...string) ([]Entry, error) {
 			return nil, fmt.Errorf("behind the address come \"preferred\" or \"optional\", not %q", option)
 		}
 	}
-	found, err := l.find(muster.RegistrationFilter{Cluster: args[0], Protocol: args[1], Service: args[2], Address: args[3]}, optional)
+	found, err := l.find(model.RegistrationFilter{Cluster: args[0], Protocol: args[1], Service: args[2], Address: args[3]}, optional)
 	if err != nil {
 		return nil, err
 	}
 	if preferred {
-		found = muster.PreferredEntries(found)
+		found = model.PreferredEntries(found)
 	}
 	out := make([]Entry, len(found))
 	for i, e := range found {
@@ -121,7 +121,7 @@ func (l *lookups) services(args ...string) ([]string, error) {
 	if len(args) != 2 {
 		return nil, fmt.Errorf("it takes a cluster and a protocol, each of which can be \"*\"")
 	}
-	found, err := l.find(muster.RegistrationFilter{Cluster: args[0], Protocol: args[1]}, false)
+	found, err := l.find(model.RegistrationFilter{Cluster: args[0], Protocol: args[1]}, false)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func (l *lookups) services(args ...string) ([]string, error) {
 	return slices.Sorted(maps.Keys(names)), nil
 }
 
-func (l *lookups) find(f muster.RegistrationFilter, optional bool) ([]*muster.Entry, error) {
+func (l *lookups) find(f model.RegistrationFilter, optional bool) ([]*model.Entry, error) {
 	found, err := l.answer.Select(f)
 	if err != nil {
 		return nil, err

@@ -8,14 +8,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Calls maps each lookup of a template to the number of entries that it found, before the option preferred is applied.
 type Calls map[string]int
 
 // Note records the result of a lookup.
-func (c Calls) Note(f muster.RegistrationFilter, found int) {
+func (c Calls) Note(f model.RegistrationFilter, found int) {
 	parts := []string{f.Cluster, f.Protocol, f.Service, f.Address}
 	for i, part := range parts {
 		parts[i] = cmp.Or(part, "*")

@@ -15,9 +15,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli/render"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -31,7 +31,7 @@ type source struct {
 	asked      int
 }
 
-func (s *source) Registrations(context.Context, muster.RegistrationFilter, bool) (*client.Entries, error) {
+func (s *source) Registrations(context.Context, model.RegistrationFilter, bool) (*client.Entries, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asked++
@@ -52,13 +52,13 @@ func (s *source) setComplete(complete bool) {
 }
 
 // WatchRegistrations tells what is there, and then what is sent to events.
-func (s *source) WatchRegistrations(ctx context.Context, _ *muster.RegistrationFilter, _ client.WatchOptions, each func(client.Event) error) error {
+func (s *source) WatchRegistrations(ctx context.Context, _ *model.RegistrationFilter, _ client.WatchOptions, each func(client.Event) error) error {
 	for _, e := range s.entries {
-		if err := each(client.Event{Type: muster.EventPresent, Registration: e}); err != nil {
+		if err := each(client.Event{Type: model.EventPresent, Registration: e}); err != nil {
 			return err
 		}
 	}
-	if err := each(client.Event{Type: muster.EventSynced, Cursor: "c"}); err != nil {
+	if err := each(client.Event{Type: model.EventSynced, Cursor: "c"}); err != nil {
 		return err
 	}
 	for {
@@ -82,7 +82,7 @@ func at(address string) *client.Entry {
 	port := 8080
 	return &client.Entry{
 		Key: "prod/http/web/" + address, Cluster: "prod", Protocol: "http", Service: "web", Address: address, Port: &port,
-		Priority: 100, Own: true, Owners: []string{"manual"}, Status: muster.EntryRegistered,
+		Priority: 100, Own: true, Owners: []string{"manual"}, Status: model.EntryRegistered,
 	}
 }
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli/render"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestOnce_LeavesAnUnchangedFileAlone(t *testing.T) {
@@ -175,7 +175,7 @@ func TestOnce_PreferredIsGuardedByAllLevels(t *testing.T) {
 	}
 	stale := entries(9)
 	for _, e := range stale[1:] {
-		e.Priority, e.Status = 10, muster.EntryStale
+		e.Priority, e.Status = 10, model.EntryStale
 	}
 	k.source.set(stale...)
 	if err := k.once(); err != nil || k.read() != "10.0.0.1\n" {
@@ -433,7 +433,7 @@ func TestNew_RefusesBadTargets(t *testing.T) {
 		"none": {}, "no output": {{Content: content}}, "no template": {{Output: "x"}}, "twice": {good, good},
 		"shrink": {{Output: "x", Content: content, MaxShrink: 101}}, "timeout": {{Output: "x", Content: content, Timeout: -1}},
 	} {
-		if _, err := render.New(&source{}, targets, render.Options{}); muster.CodeOf(err) != muster.Invalid {
+		if _, err := render.New(&source{}, targets, render.Options{}); model.CodeOf(err) != model.Invalid {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

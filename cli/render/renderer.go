@@ -7,7 +7,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Defaults of the delays after a change.
@@ -43,7 +43,7 @@ func New(source Source, targets []Target, o Options) (*Renderer, error) {
 		return nil, err
 	}
 	if o.Quiet < 0 || o.Longest < 0 {
-		return nil, muster.InvalidField("quiet", "it cannot be negative; use for example 500ms")
+		return nil, model.InvalidField("quiet", "it cannot be negative; use for example 500ms")
 	}
 	if o.Quiet == 0 {
 		o.Quiet = DefaultQuiet
@@ -64,7 +64,7 @@ func (r *Renderer) Once(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
-	found, err := r.source.Registrations(ctx, muster.RegistrationFilter{}, false)
+	found, err := r.source.Registrations(ctx, model.RegistrationFilter{}, false)
 	if err != nil {
 		return err
 	}

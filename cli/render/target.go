@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Defaults of a target.
@@ -46,13 +46,13 @@ func (t *Target) timeout() time.Duration {
 func (t *Target) Validate() error {
 	switch {
 	case t.Output == "":
-		return muster.InvalidField("output", "it is missing: name the file to write")
+		return model.InvalidField("output", "it is missing: name the file to write")
 	case t.Content == nil:
-		return muster.InvalidField("template", "it is missing: name the template of %s", t.Output)
+		return model.InvalidField("template", "it is missing: name the template of %s", t.Output)
 	case t.Timeout < 0:
-		return muster.InvalidField("timeout", "%s is no time to wait for a command; give one such as 30s", t.Timeout)
+		return model.InvalidField("timeout", "%s is no time to wait for a command; give one such as 30s", t.Timeout)
 	case t.MaxShrink < 0 || t.MaxShrink > 100:
-		return muster.InvalidField("maxShrink", "%d is not between 1 and 100 percent", t.MaxShrink)
+		return model.InvalidField("maxShrink", "%d is not between 1 and 100 percent", t.MaxShrink)
 	}
 	return nil
 }
@@ -68,12 +68,12 @@ func validate(targets []Target) error {
 			return err
 		}
 		if seen[path] {
-			return muster.InvalidField("output", "%s is written twice; leave one out", path)
+			return model.InvalidField("output", "%s is written twice; leave one out", path)
 		}
 		seen[path] = true
 	}
 	if len(targets) == 0 {
-		return muster.InvalidField("targets", "at least one target is required")
+		return model.InvalidField("targets", "at least one target is required")
 	}
 	return nil
 }

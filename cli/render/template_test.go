@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli/render"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // answer is of these entries.
@@ -27,7 +27,7 @@ func TestTemplate_SeesEntriesInOrder(t *testing.T) {
 	low.Port = nil
 	six := at("2001:db8::5")
 	ten := at("10.0.0.10")
-	ten.Annotations = &muster.Map{"weight": "7", "odd": "a;b"}
+	ten.Annotations = &model.Map{"weight": "7", "odd": "a;b"}
 	got, err := execute(t, `{{ range registrations "*" "http" "web" "*" -}}
 {{ .HostPort }} {{ .Host }} {{ .Port }} {{ .IPv6 }} [{{ .Annotations.weight }}{{ .Annotations.none }}] {{ word "x" .Annotations.odd }}
 {{ end }}`, six, ten, low)
@@ -42,7 +42,7 @@ func TestTemplate_SeesEntriesInOrder(t *testing.T) {
 
 func TestTemplate_SelectsAndPrefers(t *testing.T) {
 	best, spare, stale := entry(1), entry(2), entry(3)
-	best.Priority, stale.Priority, stale.Status, stale.Stale = 10, 1, muster.EntryStale, true
+	best.Priority, stale.Priority, stale.Status, stale.Stale = 10, 1, model.EntryStale, true
 	db := entry(4)
 	db.Service, db.Key = "db", "db"
 	all := []*client.Entry{best, spare, stale, db}
@@ -143,7 +143,7 @@ targets:
 		"{":                        "bad.yaml",
 		"targets: [{template: a.tmpl, output: x}, {template: a.tmpl, output: x}]": "twice",
 	} {
-		if _, _, err := render.ReadConfig(write("bad.yaml", text)); muster.CodeOf(err) != muster.Invalid || !strings.Contains(err.Error(), word) {
+		if _, _, err := render.ReadConfig(write("bad.yaml", text)); model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), word) {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

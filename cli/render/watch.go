@@ -9,8 +9,8 @@ import (
 	"github.com/cenkalti/backoff/v5"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Pauses before a failed render is retried, if nothing changes meanwhile.
@@ -113,7 +113,7 @@ func (r *Renderer) follow(ctx context.Context, f *feed) error {
 	a := f.answer()
 	if !r.whole {
 		// Only the completeness of this answer is needed, so the filter matches few entries.
-		asked, err := r.source.Registrations(ctx, muster.RegistrationFilter{Service: "none"}, false)
+		asked, err := r.source.Registrations(ctx, model.RegistrationFilter{Service: "none"}, false)
 		if err != nil {
 			return err
 		}

@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli/render"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // following runs a renderer in a bubble until the test is over.
@@ -32,11 +32,11 @@ func (k *kept) following() (stop func()) {
 }
 
 func registered(e *client.Entry) client.Event {
-	return client.Event{Type: muster.EventChange, Registration: e, Cursor: "c"}
+	return client.Event{Type: model.EventChange, Registration: e, Cursor: "c"}
 }
 
 func removed(e *client.Entry) client.Event {
-	return client.Event{Type: muster.EventChange, Registration: e, Left: true, Cursor: "c"}
+	return client.Event{Type: model.EventChange, Registration: e, Left: true, Cursor: "c"}
 }
 
 // reloads counts what --reload left.
@@ -216,10 +216,10 @@ func TestRun_TakesAStateToldAnewAsAWhole(t *testing.T) {
 		defer k.following()()
 		time.Sleep(time.Second)
 		k.source.events <- client.Event{Type: client.EventRestart}
-		k.source.events <- client.Event{Type: muster.EventPresent, Registration: entry(1)}
+		k.source.events <- client.Event{Type: model.EventPresent, Registration: entry(1)}
 		time.Sleep(time.Minute)
-		k.source.events <- client.Event{Type: muster.EventPresent, Registration: entry(2)}
-		k.source.events <- client.Event{Type: muster.EventSynced, Cursor: "c"}
+		k.source.events <- client.Event{Type: model.EventPresent, Registration: entry(2)}
+		k.source.events <- client.Event{Type: model.EventSynced, Cursor: "c"}
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if k.reloads() != 2 || k.read() != "10.0.0.1:8080\n10.0.0.2:8080\n" {
@@ -238,8 +238,8 @@ func TestRun_HasEachPlaceOnce(t *testing.T) {
 		time.Sleep(time.Second)
 		twin := entry(1)
 		twin.Key, twin.Own, twin.Origin = "@"+twin.Key, false, "another"
-		k.source.events <- client.Event{Type: muster.EventPresent, Registration: twin}
-		k.source.events <- client.Event{Type: muster.EventPresent, Registration: entry(3)}
+		k.source.events <- client.Event{Type: model.EventPresent, Registration: twin}
+		k.source.events <- client.Event{Type: model.EventPresent, Registration: entry(3)}
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if want := "10.0.0.1:8080\n10.0.0.2:8080\n10.0.0.3:8080\n"; k.read() != want {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // revokeTime is the timeout for revoking the agents' key.
@@ -17,14 +17,14 @@ func (s *simulation) agentsKey(ctx context.Context) (text string, giveBack func(
 	if s.o.Server.Key == "" {
 		return "", func() {}, nil
 	}
-	in := muster.CreateAccessKeyInput{Name: s.o.Prefix, Role: muster.NodeAgent, Scope: &muster.KeyScope{Nodes: []string{s.o.Prefix + "-*"}}}
+	in := model.CreateAccessKeyInput{Name: s.o.Prefix, Role: model.NodeAgent, Scope: &model.KeyScope{Nodes: []string{s.o.Prefix + "-*"}}}
 	if s.o.Duration > 0 { // in case the process is killed before it revokes the key
 		in.ExpiresAt = new(time.Now().Add(s.o.Duration + s.o.Ramp + time.Hour))
 	}
 	made, err := s.api.CreateAccessKey(ctx, in)
 	switch {
 	case err != nil:
-		return "", nil, muster.Errorf(muster.CodeOf(err), "make a key for the agents: %w", err)
+		return "", nil, model.Errorf(model.CodeOf(err), "make a key for the agents: %w", err)
 	case made.Text == nil:
 		return "", nil, fmt.Errorf("make a key for the agents: the server did not show it")
 	}

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -60,8 +60,8 @@ func (s *simulation) awaitNodes(ctx context.Context) bool {
 
 // launch launches one instance on a simulated node. It retries until the request succeeds or fails permanently.
 func (s *simulation) launch(ctx context.Context, k int64) error {
-	input := muster.LaunchInstanceInput{
-		Type: muster.Nano, Image: "minimal", Name: fmt.Sprintf("%s-%d", s.o.Prefix, k),
+	input := model.LaunchInstanceInput{
+		Type: model.Nano, Image: "minimal", Name: fmt.Sprintf("%s-%d", s.o.Prefix, k),
 		RequestID: fmt.Sprintf("%s-%d", s.o.Prefix, k),
 		Labels:    s.labels, NodeSelector: s.labels,
 	}
@@ -86,8 +86,8 @@ func (s *simulation) launch(ctx context.Context, k int64) error {
 
 // passes reports whether a retry of the call can succeed.
 func passes(err error) bool {
-	switch muster.CodeOf(err) {
-	case muster.Unavailable, muster.NoCapacity, muster.Limit:
+	switch model.CodeOf(err) {
+	case model.Unavailable, model.NoCapacity, model.Limit:
 		return true
 	}
 	return false
@@ -95,7 +95,7 @@ func passes(err error) bool {
 
 // churn replaces instances at the configured rate, or as fast as the server accepts it.
 func (s *simulation) churn(ctx context.Context, next *atomic.Int64) error {
-	ids := make(chan muster.InstanceID)
+	ids := make(chan model.InstanceID)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		defer close(ids)
@@ -133,14 +133,14 @@ func (s *simulation) churn(ctx context.Context, next *atomic.Int64) error {
 }
 
 // terminate terminates an instance, which may no longer exist.
-func (s *simulation) terminate(ctx context.Context, id muster.InstanceID) {
+func (s *simulation) terminate(ctx context.Context, id model.InstanceID) {
 	for {
 		_, err := s.api.TerminateInstance(ctx, id)
 		switch {
 		case err == nil:
 			s.meter.terminations.Add(1)
 			return
-		case muster.CodeOf(err) == muster.NotFound:
+		case model.CodeOf(err) == model.NotFound:
 			return
 		}
 		s.meter.failed(ctx, err)
@@ -156,11 +156,11 @@ func (s *simulation) empty(ctx context.Context) error {
 	defer cancel()
 	group := new(errgroup.Group)
 	group.SetLimit(s.o.Parallel)
-	for i, err := range s.api.AllInstances(ctx, &muster.InstanceFilter{Labels: s.labels}) {
+	for i, err := range s.api.AllInstances(ctx, &model.InstanceFilter{Labels: s.labels}) {
 		if err != nil {
 			return errors.Join(err, group.Wait())
 		}
-		if i.Status != muster.Terminated {
+		if i.Status != model.Terminated {
 			group.Go(func() error { s.terminate(ctx, i.ID); return nil })
 		}
 	}
@@ -169,12 +169,12 @@ func (s *simulation) empty(ctx context.Context) error {
 	}
 	for {
 		_, instances := s.mirror.counts()
-		delete(instances, muster.Lost) // its node was removed and cannot confirm
+		delete(instances, model.Lost) // its node was removed and cannot confirm
 		if len(instances) == 0 {
 			return nil
 		}
 		if !pause(ctx, 100*time.Millisecond) {
-			return muster.Errorf(muster.Unavailable,
+			return model.Errorf(model.Unavailable,
 				"instances are left after %s of cleaning up: %v; terminate them with muster instance terminate",
 				cleanTimeout, instances)
 		}
@@ -187,7 +187,7 @@ func (s *simulation) takeOut(ctx context.Context) error {
 	defer cancel()
 	group := new(errgroup.Group)
 	group.SetLimit(s.o.Parallel)
-	for n, err := range s.api.AllNodes(ctx, &muster.NodeFilter{Labels: s.labels}) {
+	for n, err := range s.api.AllNodes(ctx, &model.NodeFilter{Labels: s.labels}) {
 		if err != nil {
 			return errors.Join(err, group.Wait())
 		}

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // meter wraps the client of the agents and measures its calls.
@@ -45,21 +45,21 @@ func (m *meter) lastError() string {
 
 // RegisterNode registers a node. If the server's instance network has no room for it, the simulation ends with INVALID,
 // because a retry cannot succeed.
-func (m *meter) RegisterNode(ctx context.Context, input muster.RegisterNodeInput) (*client.Registration, error) {
+func (m *meter) RegisterNode(ctx context.Context, input model.RegisterNodeInput) (*client.Registration, error) {
 	answer, err := m.Client.RegisterNode(ctx, input)
 	if err == nil {
 		m.registrations.Add(1)
 		return answer, nil
 	}
 	m.failed(ctx, err)
-	if e, ok := errors.AsType[*muster.Error](err); ok && e.Details["limit"] == "instance-network" {
-		return nil, muster.Errorf(muster.Invalid, "%w, such as 10.0.0.0/8", err)
+	if e, ok := errors.AsType[*model.Error](err); ok && e.Details["limit"] == "instance-network" {
+		return nil, model.Errorf(model.Invalid, "%w, such as 10.0.0.0/8", err)
 	}
 	return nil, err
 }
 
 // Heartbeat sends a heartbeat and measures it.
-func (m *meter) Heartbeat(ctx context.Context, input muster.HeartbeatInput) (*muster.Beat, error) {
+func (m *meter) Heartbeat(ctx context.Context, input model.HeartbeatInput) (*model.Beat, error) {
 	if m.jitter > 0 && !pause(ctx, rand.N(m.jitter)) {
 		return nil, ctx.Err()
 	}

@@ -6,28 +6,28 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // mirror tracks the state of the simulation's nodes and instances from subscriptions.
 type mirror struct {
 	mu        sync.Mutex
-	nodes     map[muster.NodeUID]muster.NodeStatus
-	instances map[muster.InstanceID]muster.InstanceStatus
-	taken     map[muster.InstanceID]bool // already chosen for replacement
+	nodes     map[model.NodeUID]model.NodeStatus
+	instances map[model.InstanceID]model.InstanceStatus
+	taken     map[model.InstanceID]bool // already chosen for replacement
 }
 
 func newMirror() *mirror {
 	return &mirror{
-		nodes: map[muster.NodeUID]muster.NodeStatus{}, instances: map[muster.InstanceID]muster.InstanceStatus{},
-		taken: map[muster.InstanceID]bool{},
+		nodes: map[model.NodeUID]model.NodeStatus{}, instances: map[model.InstanceID]model.InstanceStatus{},
+		taken: map[model.InstanceID]bool{},
 	}
 }
 
 // followNodes updates the nodes until ctx ends.
-func (m *mirror) followNodes(ctx context.Context, api *client.Client, labels muster.Map) error {
-	return ended(api.WatchNodes(ctx, &muster.NodeFilter{Labels: labels}, client.WatchOptions{StartOver: true}, func(e client.Event) error {
+func (m *mirror) followNodes(ctx context.Context, api *client.Client, labels model.Map) error {
+	return ended(api.WatchNodes(ctx, &model.NodeFilter{Labels: labels}, client.WatchOptions{StartOver: true}, func(e client.Event) error {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		switch {
@@ -43,19 +43,19 @@ func (m *mirror) followNodes(ctx context.Context, api *client.Client, labels mus
 }
 
 // followInstances updates the instances until ctx ends. It calls started when an instance has become RUNNING.
-func (m *mirror) followInstances(ctx context.Context, api *client.Client, labels muster.Map, started func(client.Event)) error {
-	return ended(api.WatchInstances(ctx, &muster.InstanceFilter{Labels: labels}, client.WatchOptions{StartOver: true}, func(e client.Event) error {
+func (m *mirror) followInstances(ctx context.Context, api *client.Client, labels model.Map, started func(client.Event)) error {
+	return ended(api.WatchInstances(ctx, &model.InstanceFilter{Labels: labels}, client.WatchOptions{StartOver: true}, func(e client.Event) error {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		switch {
 		case e.Type == client.EventRestart:
 			clear(m.instances)
-		case e.Instance != nil && (e.Left || e.Instance.Status == muster.Terminated):
+		case e.Instance != nil && (e.Left || e.Instance.Status == model.Terminated):
 			delete(m.instances, e.Instance.ID)
 			delete(m.taken, e.Instance.ID)
 		case e.Instance != nil:
 			m.instances[e.Instance.ID] = e.Instance.Status
-			if e.Type == muster.EventChange && e.Instance.Status == muster.Running && e.PreviousStatus == string(muster.Provisioning) {
+			if e.Type == model.EventChange && e.Instance.Status == model.Running && e.PreviousStatus == string(model.Provisioning) {
 				started(e)
 			}
 		}
@@ -72,10 +72,10 @@ func ended(err error) error {
 }
 
 // counts returns the number of nodes and instances in each status.
-func (m *mirror) counts() (nodes map[muster.NodeStatus]int, instances map[muster.InstanceStatus]int) {
+func (m *mirror) counts() (nodes map[model.NodeStatus]int, instances map[model.InstanceStatus]int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	nodes, instances = map[muster.NodeStatus]int{}, map[muster.InstanceStatus]int{}
+	nodes, instances = map[model.NodeStatus]int{}, map[model.InstanceStatus]int{}
 	for status := range maps.Values(m.nodes) {
 		nodes[status]++
 	}
@@ -87,19 +87,19 @@ func (m *mirror) counts() (nodes map[muster.NodeStatus]int, instances map[muster
 
 // take chooses an instance to replace: an ended one if possible, otherwise a running one. No instance is chosen twice.
 // It returns "" if there is none.
-func (m *mirror) take() muster.InstanceID {
+func (m *mirror) take() model.InstanceID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var chosen muster.InstanceID
+	var chosen model.InstanceID
 	for id, status := range m.instances { // in random order
 		if m.taken[id] {
 			continue
 		}
-		if status == muster.Failed || status == muster.Stopped || status == muster.Lost {
+		if status == model.Failed || status == model.Stopped || status == model.Lost {
 			chosen = id
 			break
 		}
-		if status == muster.Running {
+		if status == model.Running {
 			chosen = id
 		}
 	}

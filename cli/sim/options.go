@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Label is the label of all simulated nodes and instances; its value is the prefix.
@@ -75,27 +75,27 @@ func orElse[T comparable](field *T, fallback T) {
 func (o *Options) validate() error {
 	for flag, n := range map[string]int{"nodes": o.Nodes, "parallel": o.Parallel, "connections": o.Connections} {
 		if n <= 0 {
-			return muster.InvalidField(flag,
+			return model.InvalidField(flag,
 				"%d is not positive; use a positive number, or remove the flag for the default", n)
 		}
 	}
 	if ip := net.ParseIP(o.Listen); ip == nil || ip.IsUnspecified() {
-		return muster.InvalidField("listen",
+		return model.InvalidField("listen",
 			"%.80q is no IP address that the server could reach the agents at; give one of this machine", o.Listen)
 	}
 	if o.Churn != 0 && (o.Churn < 0.001 || o.Churn > 1000) {
-		return muster.InvalidField("churn", "%g a second is not between 0.001 and 1000; leave it out for none", o.Churn)
+		return model.InvalidField("churn", "%g a second is not between 0.001 and 1000; leave it out for none", o.Churn)
 	}
 	if o.Room < 0 {
-		return muster.InvalidField("room", "%d is negative; leave it out", o.Room)
+		return model.InvalidField("room", "%d is negative; leave it out", o.Room)
 	}
 	if o.Instances < 0 {
-		return muster.InvalidField("instances", "%d is negative; give 0 for none", o.Instances)
+		return model.InvalidField("instances", "%d is negative; give 0 for none", o.Instances)
 	}
 	for flag, d := range map[string]time.Duration{"ramp": o.Ramp, "beat-jitter": o.Jitter, "lifetime": o.Lifetime, "duration": o.Duration} {
 		if d < 0 {
-			return muster.InvalidField(flag, "%s is negative; leave it out", d)
+			return model.InvalidField(flag, "%s is negative; leave it out", d)
 		}
 	}
-	return muster.CheckName("prefix", o.Prefix)
+	return model.CheckName("prefix", o.Prefix)
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Second is the progress of a simulation.
@@ -19,16 +19,16 @@ type Second struct {
 
 // Result summarizes a simulation before the clean-up. Latencies are in milliseconds.
 type Result struct {
-	Prefix       string                        `json:"prefix"`
-	Seconds      float64                       `json:"seconds"`
-	Nodes        map[muster.NodeStatus]int     `json:"nodes"`
-	Instances    map[muster.InstanceStatus]int `json:"instances"`
-	Beats        Calls                         `json:"beats"`
-	Launches     Calls                         `json:"launches"`
-	Starts       Calls                         `json:"starts"`       // from the commit of a launch to RUNNING
-	Terminations int64                         `json:"terminations"` // including the clean-up
-	Errors       int64                         `json:"errors"`
-	LastError    string                        `json:"lastError,omitempty"`
+	Prefix       string                       `json:"prefix"`
+	Seconds      float64                      `json:"seconds"`
+	Nodes        map[model.NodeStatus]int     `json:"nodes"`
+	Instances    map[model.InstanceStatus]int `json:"instances"`
+	Beats        Calls                        `json:"beats"`
+	Launches     Calls                        `json:"launches"`
+	Starts       Calls                        `json:"starts"`       // from the commit of a launch to RUNNING
+	Terminations int64                        `json:"terminations"` // including the clean-up
+	Errors       int64                        `json:"errors"`
+	LastError    string                       `json:"lastError,omitempty"`
 }
 
 // Calls summarizes the calls of one kind.
@@ -55,8 +55,8 @@ func (s *simulation) tick(ctx context.Context) {
 		launches := s.meter.launches.read().total()
 		nodes, instances := s.mirror.counts()
 		s.o.Each(Second{
-			After: now.Sub(s.began), Healthy: nodes[muster.Healthy], Nodes: s.o.Nodes,
-			Running: instances[muster.Running], Instances: s.o.Nodes * s.o.Instances,
+			After: now.Sub(s.began), Healthy: nodes[model.Healthy], Nodes: s.o.Nodes,
+			Running: instances[model.Running], Instances: s.o.Nodes * s.o.Instances,
 			Beats: float64(window.total()) / passed, Launches: float64(launches-launched) / passed,
 			BeatMedian: window.quantile(0.5), BeatSlowest: window.quantile(0.99), Errors: s.meter.errors.Load(),
 		})

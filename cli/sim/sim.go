@@ -13,17 +13,17 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/hollow"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // simulation is the state of one run.
 type simulation struct {
 	o      Options
 	dir    string // directory with the agents' identities
-	labels muster.Map
+	labels model.Map
 	api    *client.Client // for launches and watches
 	meter  *meter         // client of the agents
 	mirror *mirror
@@ -38,7 +38,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	s := &simulation{o: o, labels: muster.Map{Label: o.Prefix}, mirror: newMirror(), began: time.Now()}
+	s := &simulation{o: o, labels: model.Map{Label: o.Prefix}, mirror: newMirror(), began: time.Now()}
 	var err error
 	if s.api, err = s.connect(o.Parallel+2, o.Server.Key); err != nil {
 		return nil, err
@@ -133,11 +133,11 @@ func (s *simulation) agent(ctx context.Context, k int) error {
 	name := fmt.Sprintf("%s-%d", s.o.Prefix, k+1)
 	// By default there is extra room, so that a new instance need not wait for the end of the old one.
 	room := cmp.Or(s.o.Room, s.o.Instances*3/2+4)
-	size, _ := muster.Nano.Info()
+	size, _ := model.Nano.Info()
 	one, err := agent.New(agent.Options{
 		Driver:   hollow.New(hollow.Options{Lifetime: s.o.Lifetime}),
 		Registry: s.meter, StateDir: filepath.Join(s.dir, name),
-		ID: muster.NodeID(name), Listen: net.JoinHostPort(s.o.Listen, "0"),
+		ID: model.NodeID(name), Listen: net.JoinHostPort(s.o.Listen, "0"),
 		CPUs: room, MemoryMB: room * size.MemLimitMB,
 		Labels: s.labels, Version: s.o.Version, Logger: s.o.Logger,
 	})

@@ -11,10 +11,10 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli/sim"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -83,11 +83,11 @@ func TestRun_LaunchesAndCleansUp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.Nodes[muster.Healthy] != 7 || r.Instances[muster.Running] != 21 || r.Launches.Count != 21 || r.Starts.Count != 21 || r.Terminations != 21 || r.Errors != 0 {
+	if r.Nodes[model.Healthy] != 7 || r.Instances[model.Running] != 21 || r.Launches.Count != 21 || r.Starts.Count != 21 || r.Terminations != 21 || r.Errors != 0 {
 		t.Errorf("%+v", r)
 	}
 	c := connect(t, at)
-	nodes, err := c.Nodes(t.Context(), nil, muster.PageInput{})
+	nodes, err := c.Nodes(t.Context(), nil, model.PageInput{})
 	if err != nil || nodes.TotalCount != 0 {
 		t.Errorf("%+v are left, %v", nodes, err)
 	}
@@ -96,7 +96,7 @@ func TestRun_LaunchesAndCleansUp(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if i.Status != muster.Terminated || i.Labels[sim.Label] != "x" {
+		if i.Status != model.Terminated || i.Labels[sim.Label] != "x" {
 			t.Errorf("left: %s is %s", i.ID, i.Status)
 		}
 		ended++
@@ -104,11 +104,11 @@ func TestRun_LaunchesAndCleansUp(t *testing.T) {
 	if ended != 21 {
 		t.Errorf("%d instances were launched, want 21", ended)
 	}
-	keys, err := c.AccessKeys(t.Context(), muster.PageInput{})
+	keys, err := c.AccessKeys(t.Context(), model.PageInput{})
 	if err != nil || len(keys.Edges) != 2 {
 		t.Fatalf("%+v, %v", keys, err)
 	}
-	if k := keys.Edges[1].Node; k.Role != muster.NodeAgent || len(k.Scope.Nodes) != 1 || k.Scope.Nodes[0] != "x-*" || k.Status != muster.KeyRevoked {
+	if k := keys.Edges[1].Node; k.Role != model.NodeAgent || len(k.Scope.Nodes) != 1 || k.Scope.Nodes[0] != "x-*" || k.Status != model.KeyRevoked {
 		t.Errorf("the agents' key: %+v", k)
 	}
 }
@@ -121,7 +121,7 @@ func TestRun_ReplacesWhatEnds(t *testing.T) {
 	var launched atomic.Int64
 	go func() { // counts what the log tells, not what the simulation says
 		err := connect(t, at).WatchInstances(ctx, nil, client.WatchOptions{}, func(e client.Event) error {
-			if e.Type == muster.EventChange && e.PreviousStatus == "" && launched.Add(1) == wanted {
+			if e.Type == model.EventChange && e.PreviousStatus == "" && launched.Add(1) == wanted {
 				cancel()
 			}
 			return nil
@@ -142,10 +142,10 @@ func TestRun_SaysThatTheInstanceNetworkIsTooSmall(t *testing.T) {
 	at := serve(t, "10.9.0.0/23")
 	_, err := sim.Run(t.Context(), sim.Options{Server: at, Nodes: 3, Clean: true})
 	want := "the instance network 10.9.0.0/23 has no /24 left for another node: start the server with a larger --instance-network, such as 10.0.0.0/8"
-	if muster.CodeOf(err) != muster.Invalid || err.Error() != want {
-		t.Errorf("%v (%s)", err, muster.CodeOf(err))
+	if model.CodeOf(err) != model.Invalid || err.Error() != want {
+		t.Errorf("%v (%s)", err, model.CodeOf(err))
 	}
-	nodes, err := connect(t, at).Nodes(t.Context(), nil, muster.PageInput{})
+	nodes, err := connect(t, at).Nodes(t.Context(), nil, model.PageInput{})
 	if err != nil || nodes.TotalCount != 0 {
 		t.Errorf("%+v are left, %v", nodes, err)
 	}
@@ -163,7 +163,7 @@ func TestRun_Refuses(t *testing.T) {
 		"url":         {Server: client.Options{URL: "nowhere"}},
 	} {
 		_, err := sim.Run(t.Context(), o)
-		if e, ok := err.(*muster.Error); !ok || e.Code != muster.Invalid || e.Field != field {
+		if e, ok := err.(*model.Error); !ok || e.Code != model.Invalid || e.Field != field {
 			t.Errorf("%s: %v", field, err)
 		}
 	}

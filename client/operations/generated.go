@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/Khan/genqlient/graphql"
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // AcceptVolumeAcceptVolumeAcceptVolumePayload includes the requested fields of the GraphQL type AcceptVolumePayload.
@@ -42,17 +42,17 @@ func (v *AcceptVolumeResponse) GetAcceptVolume() *AcceptVolumeAcceptVolumeAccept
 // A credential of a person, a program or an agent. Its secret is shown only once, at creation.
 type AccessKey struct {
 	// The id of the key, such as `k-1`; never reused.
-	ID muster.KeyID `json:"id"`
+	ID model.KeyID `json:"id"`
 	// The name of the key.
 	Name string `json:"name"`
 	// The role of the key.
-	Role muster.Role `json:"role"`
+	Role model.Role `json:"role"`
 	// The part of the cluster that the key is limited to.
-	Scope muster.KeyScope `json:"scope"`
+	Scope model.KeyScope `json:"scope"`
 	// The uid of the node that received the key when it joined; empty for other keys.
-	NodeUID muster.NodeUID `json:"nodeUid"`
+	NodeUID model.NodeUID `json:"nodeUid"`
 	// Whether the key is valid.
-	Status muster.KeyStatus `json:"status"`
+	Status model.KeyStatus `json:"status"`
 	// The time of creation.
 	CreatedAt time.Time `json:"createdAt"`
 	// The name of the caller that created the key.
@@ -70,22 +70,22 @@ type AccessKey struct {
 }
 
 // GetID returns AccessKey.ID, and is useful for accessing the field via an interface.
-func (v *AccessKey) GetID() muster.KeyID { return v.ID }
+func (v *AccessKey) GetID() model.KeyID { return v.ID }
 
 // GetName returns AccessKey.Name, and is useful for accessing the field via an interface.
 func (v *AccessKey) GetName() string { return v.Name }
 
 // GetRole returns AccessKey.Role, and is useful for accessing the field via an interface.
-func (v *AccessKey) GetRole() muster.Role { return v.Role }
+func (v *AccessKey) GetRole() model.Role { return v.Role }
 
 // GetScope returns AccessKey.Scope, and is useful for accessing the field via an interface.
-func (v *AccessKey) GetScope() muster.KeyScope { return v.Scope }
+func (v *AccessKey) GetScope() model.KeyScope { return v.Scope }
 
 // GetNodeUID returns AccessKey.NodeUID, and is useful for accessing the field via an interface.
-func (v *AccessKey) GetNodeUID() muster.NodeUID { return v.NodeUID }
+func (v *AccessKey) GetNodeUID() model.NodeUID { return v.NodeUID }
 
 // GetStatus returns AccessKey.Status, and is useful for accessing the field via an interface.
-func (v *AccessKey) GetStatus() muster.KeyStatus { return v.Status }
+func (v *AccessKey) GetStatus() model.KeyStatus { return v.Status }
 
 // GetCreatedAt returns AccessKey.CreatedAt, and is useful for accessing the field via an interface.
 func (v *AccessKey) GetCreatedAt() time.Time { return v.CreatedAt }
@@ -174,11 +174,11 @@ func (v *AdoptInstanceResponse) GetAdoptInstance() *AdoptInstanceAdoptInstanceAd
 // AgentRequestsResponse is returned by AgentRequests on success.
 type AgentRequestsResponse struct {
 	// For agents: streams requests of the server to a node. A new connection of the same node replaces the previous one.
-	AgentRequests *muster.AgentRequest `json:"agentRequests"`
+	AgentRequests *model.AgentRequest `json:"agentRequests"`
 }
 
 // GetAgentRequests returns AgentRequestsResponse.AgentRequests, and is useful for accessing the field via an interface.
-func (v *AgentRequestsResponse) GetAgentRequests() *muster.AgentRequest { return v.AgentRequests }
+func (v *AgentRequestsResponse) GetAgentRequests() *model.AgentRequest { return v.AgentRequests }
 
 // AnswerAgentRequestAnswerAgentRequestAnswerAgentRequestPayload includes the requested fields of the GraphQL type AnswerAgentRequestPayload.
 // The GraphQL type's documentation follows.
@@ -211,7 +211,7 @@ func (v *AnswerAgentRequestResponse) GetAnswerAgentRequest() *AnswerAgentRequest
 // A number of equal replicas. Each is a service in an instance of its own.
 type App struct {
 	// The id of the app, such as `app-1`; never reused.
-	ID muster.AppID `json:"id"`
+	ID model.AppID `json:"id"`
 	// The project of the app.
 	Project string `json:"project"`
 	// The name of the app, unique in its project.
@@ -225,11 +225,11 @@ type App struct {
 	// The number of replicas that cannot be started because no node has room.
 	WaitingReplicas int `json:"waitingReplicas"`
 	// The observed status.
-	Status muster.AppStatus `json:"status"`
+	Status model.AppStatus `json:"status"`
 	// What the app waits for, or what has gone wrong; empty if there is nothing to say.
 	StatusReason string `json:"statusReason"`
 	// The requested status.
-	Desired muster.DesiredStatus `json:"desired"`
+	Desired model.DesiredStatus `json:"desired"`
 	// Whether its rollout is paused.
 	Paused bool `json:"paused"`
 	// The release that all replicas should run; 0 if the only releases have failed.
@@ -249,7 +249,7 @@ type App struct {
 }
 
 // GetID returns App.ID, and is useful for accessing the field via an interface.
-func (v *App) GetID() muster.AppID { return v.ID }
+func (v *App) GetID() model.AppID { return v.ID }
 
 // GetProject returns App.Project, and is useful for accessing the field via an interface.
 func (v *App) GetProject() string { return v.Project }
@@ -270,13 +270,13 @@ func (v *App) GetUpdatedReplicas() int { return v.UpdatedReplicas }
 func (v *App) GetWaitingReplicas() int { return v.WaitingReplicas }
 
 // GetStatus returns App.Status, and is useful for accessing the field via an interface.
-func (v *App) GetStatus() muster.AppStatus { return v.Status }
+func (v *App) GetStatus() model.AppStatus { return v.Status }
 
 // GetStatusReason returns App.StatusReason, and is useful for accessing the field via an interface.
 func (v *App) GetStatusReason() string { return v.StatusReason }
 
 // GetDesired returns App.Desired, and is useful for accessing the field via an interface.
-func (v *App) GetDesired() muster.DesiredStatus { return v.Desired }
+func (v *App) GetDesired() model.DesiredStatus { return v.Desired }
 
 // GetPaused returns App.Paused, and is useful for accessing the field via an interface.
 func (v *App) GetPaused() bool { return v.Paused }
@@ -308,16 +308,16 @@ func (v *App) GetRevision() int64 { return v.Revision }
 // A number of equal replicas. Each is a service in an instance of its own.
 type AppBackups struct {
 	// How its volumes are backed up.
-	BackupPolicy muster.BackupPolicy `json:"-"`
+	BackupPolicy model.BackupPolicy `json:"-"`
 	// The records of its volumes in their present state.
-	VolumeRecords []muster.VolumeRecord `json:"-"`
+	VolumeRecords []model.VolumeRecord `json:"-"`
 }
 
 // GetBackupPolicy returns AppBackups.BackupPolicy, and is useful for accessing the field via an interface.
-func (v *AppBackups) GetBackupPolicy() muster.BackupPolicy { return v.BackupPolicy }
+func (v *AppBackups) GetBackupPolicy() model.BackupPolicy { return v.BackupPolicy }
 
 // GetVolumeRecords returns AppBackups.VolumeRecords, and is useful for accessing the field via an interface.
-func (v *AppBackups) GetVolumeRecords() []muster.VolumeRecord { return v.VolumeRecords }
+func (v *AppBackups) GetVolumeRecords() []model.VolumeRecord { return v.VolumeRecords }
 
 func (v *AppBackups) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -354,7 +354,7 @@ func (v *AppBackups) UnmarshalJSON(b []byte) error {
 		dst := &v.VolumeRecords
 		src := firstPass.VolumeRecords
 		*dst = make(
-			[]muster.VolumeRecord,
+			[]model.VolumeRecord,
 			len(src))
 		for i, src := range src {
 			dst := &(*dst)[i]
@@ -514,7 +514,7 @@ type AuditEntry struct {
 	// The time of the attempt.
 	At time.Time `json:"at"`
 	// The id of the caller's access key; empty if it had no known one.
-	Key muster.KeyID `json:"key"`
+	Key model.KeyID `json:"key"`
 	// The name of the caller.
 	Name string `json:"name"`
 	// The IP address of the caller.
@@ -535,7 +535,7 @@ type AuditEntry struct {
 func (v *AuditEntry) GetAt() time.Time { return v.At }
 
 // GetKey returns AuditEntry.Key, and is useful for accessing the field via an interface.
-func (v *AuditEntry) GetKey() muster.KeyID { return v.Key }
+func (v *AuditEntry) GetKey() model.KeyID { return v.Key }
 
 // GetName returns AuditEntry.Name, and is useful for accessing the field via an interface.
 func (v *AuditEntry) GetName() string { return v.Name }
@@ -564,11 +564,11 @@ func (v *AuditEntry) GetCount() int { return v.Count }
 // The result of `backUpVolume`.
 type BackUpVolumeBackUpVolumeBackUpVolumePayload struct {
 	// The job.
-	Job *muster.VolumeJob `json:"-"`
+	Job *model.VolumeJob `json:"-"`
 }
 
 // GetJob returns BackUpVolumeBackUpVolumeBackUpVolumePayload.Job, and is useful for accessing the field via an interface.
-func (v *BackUpVolumeBackUpVolumeBackUpVolumePayload) GetJob() *muster.VolumeJob { return v.Job }
+func (v *BackUpVolumeBackUpVolumeBackUpVolumePayload) GetJob() *model.VolumeJob { return v.Job }
 
 func (v *BackUpVolumeBackUpVolumeBackUpVolumePayload) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -591,7 +591,7 @@ func (v *BackUpVolumeBackUpVolumeBackUpVolumePayload) UnmarshalJSON(b []byte) er
 		dst := &v.Job
 		src := firstPass.Job
 		if len(src) != 0 && string(src) != "null" {
-			*dst = new(muster.VolumeJob)
+			*dst = new(model.VolumeJob)
 			err = UnmarshalVolumeJob(
 				src, *dst)
 			if err != nil {
@@ -653,7 +653,7 @@ func (v *BackUpVolumeResponse) GetBackUpVolume() *BackUpVolumeBackUpVolumeBackUp
 // cause.
 type Brake struct {
 	// Whether the brake holds.
-	State muster.ConditionStatus `json:"state"`
+	State model.ConditionStatus `json:"state"`
 	// The reason why the brake was applied or released.
 	Reason string `json:"reason"`
 	// The time at which the brake took its current state; null if it was never applied.
@@ -663,7 +663,7 @@ type Brake struct {
 }
 
 // GetState returns Brake.State, and is useful for accessing the field via an interface.
-func (v *Brake) GetState() muster.ConditionStatus { return v.State }
+func (v *Brake) GetState() model.ConditionStatus { return v.State }
 
 // GetReason returns Brake.Reason, and is useful for accessing the field via an interface.
 func (v *Brake) GetReason() string { return v.Reason }
@@ -680,11 +680,11 @@ func (v *Brake) GetReleasesAt() *time.Time { return v.ReleasesAt }
 // The result of `cancelVolumeJob`.
 type CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload struct {
 	// The job.
-	Job *muster.VolumeJob `json:"-"`
+	Job *model.VolumeJob `json:"-"`
 }
 
 // GetJob returns CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload.Job, and is useful for accessing the field via an interface.
-func (v *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload) GetJob() *muster.VolumeJob {
+func (v *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload) GetJob() *model.VolumeJob {
 	return v.Job
 }
 
@@ -709,7 +709,7 @@ func (v *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload) UnmarshalJSON(b [
 		dst := &v.Job
 		src := firstPass.Job
 		if len(src) != 0 && string(src) != "null" {
-			*dst = new(muster.VolumeJob)
+			*dst = new(model.VolumeJob)
 			err = UnmarshalVolumeJob(
 				src, *dst)
 			if err != nil {
@@ -808,7 +808,7 @@ type Change struct {
 	// The time at which the change was committed. It never decreases from one change to the next.
 	At time.Time `json:"at"`
 	// The kind of object that changed.
-	Kind muster.ChangeKind `json:"kind"`
+	Kind model.ChangeKind `json:"kind"`
 	// The id of the object: an instance or service id, the uid of a node, the name of a cluster condition, or `image/` and
 	// the name of an image.
 	ObjectID string `json:"objectId"`
@@ -836,7 +836,7 @@ func (v *Change) GetCursor() string { return v.Cursor }
 func (v *Change) GetAt() time.Time { return v.At }
 
 // GetKind returns Change.Kind, and is useful for accessing the field via an interface.
-func (v *Change) GetKind() muster.ChangeKind { return v.Kind }
+func (v *Change) GetKind() model.ChangeKind { return v.Kind }
 
 // GetObjectID returns Change.ObjectID, and is useful for accessing the field via an interface.
 func (v *Change) GetObjectID() string { return v.ObjectID }
@@ -904,9 +904,9 @@ func (v *ChangeEdge) GetNode() Change { return v.Node }
 // The health of the cluster.
 type ClusterHealth struct {
 	// The overall health.
-	Status muster.HealthStatus `json:"status"`
+	Status model.HealthStatus `json:"status"`
 	// Every reason why the cluster is DEGRADED; empty if it is HEALTHY.
-	DegradedBecause []muster.DegradedReason `json:"degradedBecause"`
+	DegradedBecause []model.DegradedReason `json:"degradedBecause"`
 	// The number of nodes in each status that occurs.
 	Nodes []StatusCount `json:"nodes"`
 	// The number of instances in each status that occurs.
@@ -914,7 +914,7 @@ type ClusterHealth struct {
 	// The active conditions of the cluster.
 	Conditions []Condition `json:"conditions"`
 	// The active conditions of all nodes, sorted by node id.
-	NodeConditions []muster.NodeCondition `json:"nodeConditions"`
+	NodeConditions []model.NodeCondition `json:"nodeConditions"`
 	// The state of the brake, which prevents pruning while too many nodes are silent.
 	Brake Brake `json:"brake"`
 	// The revision that this result describes.
@@ -922,10 +922,10 @@ type ClusterHealth struct {
 }
 
 // GetStatus returns ClusterHealth.Status, and is useful for accessing the field via an interface.
-func (v *ClusterHealth) GetStatus() muster.HealthStatus { return v.Status }
+func (v *ClusterHealth) GetStatus() model.HealthStatus { return v.Status }
 
 // GetDegradedBecause returns ClusterHealth.DegradedBecause, and is useful for accessing the field via an interface.
-func (v *ClusterHealth) GetDegradedBecause() []muster.DegradedReason { return v.DegradedBecause }
+func (v *ClusterHealth) GetDegradedBecause() []model.DegradedReason { return v.DegradedBecause }
 
 // GetNodes returns ClusterHealth.Nodes, and is useful for accessing the field via an interface.
 func (v *ClusterHealth) GetNodes() []StatusCount { return v.Nodes }
@@ -937,7 +937,7 @@ func (v *ClusterHealth) GetInstances() []StatusCount { return v.Instances }
 func (v *ClusterHealth) GetConditions() []Condition { return v.Conditions }
 
 // GetNodeConditions returns ClusterHealth.NodeConditions, and is useful for accessing the field via an interface.
-func (v *ClusterHealth) GetNodeConditions() []muster.NodeCondition { return v.NodeConditions }
+func (v *ClusterHealth) GetNodeConditions() []model.NodeCondition { return v.NodeConditions }
 
 // GetBrake returns ClusterHealth.Brake, and is useful for accessing the field via an interface.
 func (v *ClusterHealth) GetBrake() Brake { return v.Brake }
@@ -951,9 +951,9 @@ func (v *ClusterHealth) GetRevision() int64 { return v.Revision }
 // A condition of the cluster.
 type Condition struct {
 	// The name of the condition.
-	Name muster.ConditionName `json:"name"`
+	Name model.ConditionName `json:"name"`
 	// Whether the condition is active.
-	Status muster.ConditionStatus `json:"status"`
+	Status model.ConditionStatus `json:"status"`
 	// The cause and what to do about it.
 	Reason string `json:"reason"`
 	// The time at which the condition took its current status.
@@ -963,10 +963,10 @@ type Condition struct {
 }
 
 // GetName returns Condition.Name, and is useful for accessing the field via an interface.
-func (v *Condition) GetName() muster.ConditionName { return v.Name }
+func (v *Condition) GetName() model.ConditionName { return v.Name }
 
 // GetStatus returns Condition.Status, and is useful for accessing the field via an interface.
-func (v *Condition) GetStatus() muster.ConditionStatus { return v.Status }
+func (v *Condition) GetStatus() model.ConditionStatus { return v.Status }
 
 // GetReason returns Condition.Reason, and is useful for accessing the field via an interface.
 func (v *Condition) GetReason() string { return v.Reason }
@@ -1073,11 +1073,11 @@ type DeployAppDeployAppDeployAppPayload struct {
 	// The release to roll out, which may be the one that runs already.
 	Release *Release `json:"release"`
 	// The changed settings; empty for a repeated request.
-	Changes []muster.FieldChange `json:"changes"`
+	Changes []model.FieldChange `json:"changes"`
 	// The volume of each path; empty for a repeated request.
-	Volumes []muster.PlannedVolume `json:"volumes"`
+	Volumes []model.PlannedVolume `json:"volumes"`
 	// The effects that may be unexpected; empty for a repeated request.
-	Warnings []muster.Warning `json:"warnings"`
+	Warnings []model.Warning `json:"warnings"`
 }
 
 // GetApp returns DeployAppDeployAppDeployAppPayload.App, and is useful for accessing the field via an interface.
@@ -1087,13 +1087,13 @@ func (v *DeployAppDeployAppDeployAppPayload) GetApp() *App { return v.App }
 func (v *DeployAppDeployAppDeployAppPayload) GetRelease() *Release { return v.Release }
 
 // GetChanges returns DeployAppDeployAppDeployAppPayload.Changes, and is useful for accessing the field via an interface.
-func (v *DeployAppDeployAppDeployAppPayload) GetChanges() []muster.FieldChange { return v.Changes }
+func (v *DeployAppDeployAppDeployAppPayload) GetChanges() []model.FieldChange { return v.Changes }
 
 // GetVolumes returns DeployAppDeployAppDeployAppPayload.Volumes, and is useful for accessing the field via an interface.
-func (v *DeployAppDeployAppDeployAppPayload) GetVolumes() []muster.PlannedVolume { return v.Volumes }
+func (v *DeployAppDeployAppDeployAppPayload) GetVolumes() []model.PlannedVolume { return v.Volumes }
 
 // GetWarnings returns DeployAppDeployAppDeployAppPayload.Warnings, and is useful for accessing the field via an interface.
-func (v *DeployAppDeployAppDeployAppPayload) GetWarnings() []muster.Warning { return v.Warnings }
+func (v *DeployAppDeployAppDeployAppPayload) GetWarnings() []model.Warning { return v.Warnings }
 
 // DeployAppResponse is returned by DeployApp on success.
 type DeployAppResponse struct {
@@ -1231,7 +1231,7 @@ type Entry struct {
 	// The priority from 1 to 255; lower values are preferred.
 	Priority int `json:"priority"`
 	// Additional data for clients of the feed.
-	Annotations *muster.Map `json:"annotations"`
+	Annotations *model.Map `json:"annotations"`
 	// The time after which the entry expires without a refresh, such as `5m0s`, or `never`; empty for the maximum of the
 	// feed.
 	Ttl string `json:"ttl"`
@@ -1243,7 +1243,7 @@ type Entry struct {
 	// clusters.
 	Owners []string `json:"owners"`
 	// The status of the entry.
-	Status muster.EntryStatus `json:"status"`
+	Status model.EntryStatus `json:"status"`
 	// Whether the entry may be out of date: its node is silent while the brake holds.
 	Stale bool `json:"stale"`
 	// The time at which the entry was first registered.
@@ -1274,7 +1274,7 @@ func (v *Entry) GetPort() *int { return v.Port }
 func (v *Entry) GetPriority() int { return v.Priority }
 
 // GetAnnotations returns Entry.Annotations, and is useful for accessing the field via an interface.
-func (v *Entry) GetAnnotations() *muster.Map { return v.Annotations }
+func (v *Entry) GetAnnotations() *model.Map { return v.Annotations }
 
 // GetTtl returns Entry.Ttl, and is useful for accessing the field via an interface.
 func (v *Entry) GetTtl() string { return v.Ttl }
@@ -1289,7 +1289,7 @@ func (v *Entry) GetOrigin() string { return v.Origin }
 func (v *Entry) GetOwners() []string { return v.Owners }
 
 // GetStatus returns Entry.Status, and is useful for accessing the field via an interface.
-func (v *Entry) GetStatus() muster.EntryStatus { return v.Status }
+func (v *Entry) GetStatus() model.EntryStatus { return v.Status }
 
 // GetStale returns Entry.Stale, and is useful for accessing the field via an interface.
 func (v *Entry) GetStale() bool { return v.Stale }
@@ -1462,7 +1462,7 @@ func (v *ExplainResponse) GetWhy() *Why { return v.Why }
 // wording may change. In a subscription and in a `Change`, other objects and heartbeats count as they are now.
 type Explanation struct {
 	// The kind of the object. CLUSTER is the cluster itself or one of its conditions.
-	Kind muster.ChangeKind `json:"kind"`
+	Kind model.ChangeKind `json:"kind"`
 	// The id of the object. Empty for the cluster.
 	Id string `json:"id"`
 	// The name of the object.
@@ -1470,7 +1470,7 @@ type Explanation struct {
 	// Status and health in one word, such as HEALTHY, STARTING, DEGRADED, UNREACHABLE or STUCK. More words may be added.
 	State string `json:"state"`
 	// How much attention the object needs.
-	Severity muster.Severity `json:"severity"`
+	Severity model.Severity `json:"severity"`
 	// Whether its node is silent, so that its status is what the node said last.
 	Stale bool `json:"stale"`
 	// Whether it runs as it should, on a node without problems.
@@ -1480,11 +1480,11 @@ type Explanation struct {
 	// The reasons, one sentence each. Output that a sentence quotes follows on further lines.
 	Because []string `json:"because"`
 	// What an operator can do, in the order in which to try it.
-	Remedies []muster.Remedy `json:"remedies"`
+	Remedies []model.Remedy `json:"remedies"`
 }
 
 // GetKind returns Explanation.Kind, and is useful for accessing the field via an interface.
-func (v *Explanation) GetKind() muster.ChangeKind { return v.Kind }
+func (v *Explanation) GetKind() model.ChangeKind { return v.Kind }
 
 // GetId returns Explanation.Id, and is useful for accessing the field via an interface.
 func (v *Explanation) GetId() string { return v.Id }
@@ -1496,7 +1496,7 @@ func (v *Explanation) GetName() string { return v.Name }
 func (v *Explanation) GetState() string { return v.State }
 
 // GetSeverity returns Explanation.Severity, and is useful for accessing the field via an interface.
-func (v *Explanation) GetSeverity() muster.Severity { return v.Severity }
+func (v *Explanation) GetSeverity() model.Severity { return v.Severity }
 
 // GetStale returns Explanation.Stale, and is useful for accessing the field via an interface.
 func (v *Explanation) GetStale() bool { return v.Stale }
@@ -1511,7 +1511,7 @@ func (v *Explanation) GetSummary() string { return v.Summary }
 func (v *Explanation) GetBecause() []string { return v.Because }
 
 // GetRemedies returns Explanation.Remedies, and is useful for accessing the field via an interface.
-func (v *Explanation) GetRemedies() []muster.Remedy { return v.Remedies }
+func (v *Explanation) GetRemedies() []model.Remedy { return v.Remedies }
 
 // ForceRemoveVolumeRemoveVolumeRemoveVolumePayload includes the requested fields of the GraphQL type RemoveVolumePayload.
 // The GraphQL type's documentation follows.
@@ -1564,11 +1564,11 @@ func (v *ForgetNodeResponse) GetForgetNode() *ForgetNodeForgetNodeForgetNodePayl
 // HeartbeatResponse is returned by Heartbeat on success.
 type HeartbeatResponse struct {
 	// For agents: reports that the node is alive. After the error UNKNOWN_NODE the agent has to register again.
-	Heartbeat *muster.Beat `json:"-"`
+	Heartbeat *model.Beat `json:"-"`
 }
 
 // GetHeartbeat returns HeartbeatResponse.Heartbeat, and is useful for accessing the field via an interface.
-func (v *HeartbeatResponse) GetHeartbeat() *muster.Beat { return v.Heartbeat }
+func (v *HeartbeatResponse) GetHeartbeat() *model.Beat { return v.Heartbeat }
 
 func (v *HeartbeatResponse) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -1591,7 +1591,7 @@ func (v *HeartbeatResponse) UnmarshalJSON(b []byte) error {
 		dst := &v.Heartbeat
 		src := firstPass.Heartbeat
 		if len(src) != 0 && string(src) != "null" {
-			*dst = new(muster.Beat)
+			*dst = new(model.Beat)
 			err = UnmarshalBeat(
 				src, *dst)
 			if err != nil {
@@ -1724,13 +1724,13 @@ type ImageConfig struct {
 	// The signal that asks the process to end; empty for SIGTERM.
 	StopSignal string `json:"stopSignal"`
 	// The exposed ports. The first one is the default port of a service.
-	Ports []muster.ImagePort `json:"ports"`
+	Ports []model.ImagePort `json:"ports"`
 	// The directories that get a volume.
 	Volumes []string `json:"volumes"`
 	// The labels, which its instances inherit.
-	Labels muster.Map `json:"labels"`
+	Labels model.Map `json:"labels"`
 	// The health check, which a service without other checks gets.
-	Check *muster.Check `json:"-"`
+	Check *model.Check `json:"-"`
 }
 
 // GetEntrypoint returns ImageConfig.Entrypoint, and is useful for accessing the field via an interface.
@@ -1752,16 +1752,16 @@ func (v *ImageConfig) GetDir() string { return v.Dir }
 func (v *ImageConfig) GetStopSignal() string { return v.StopSignal }
 
 // GetPorts returns ImageConfig.Ports, and is useful for accessing the field via an interface.
-func (v *ImageConfig) GetPorts() []muster.ImagePort { return v.Ports }
+func (v *ImageConfig) GetPorts() []model.ImagePort { return v.Ports }
 
 // GetVolumes returns ImageConfig.Volumes, and is useful for accessing the field via an interface.
 func (v *ImageConfig) GetVolumes() []string { return v.Volumes }
 
 // GetLabels returns ImageConfig.Labels, and is useful for accessing the field via an interface.
-func (v *ImageConfig) GetLabels() muster.Map { return v.Labels }
+func (v *ImageConfig) GetLabels() model.Map { return v.Labels }
 
 // GetCheck returns ImageConfig.Check, and is useful for accessing the field via an interface.
-func (v *ImageConfig) GetCheck() *muster.Check { return v.Check }
+func (v *ImageConfig) GetCheck() *model.Check { return v.Check }
 
 func (v *ImageConfig) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -1784,7 +1784,7 @@ func (v *ImageConfig) UnmarshalJSON(b []byte) error {
 		dst := &v.Check
 		src := firstPass.Check
 		if len(src) != 0 && string(src) != "null" {
-			*dst = new(muster.Check)
+			*dst = new(model.Check)
 			err = UnmarshalCheck(
 				src, *dst)
 			if err != nil {
@@ -1809,11 +1809,11 @@ type __premarshalImageConfig struct {
 
 	StopSignal string `json:"stopSignal"`
 
-	Ports []muster.ImagePort `json:"ports"`
+	Ports []model.ImagePort `json:"ports"`
 
 	Volumes []string `json:"volumes"`
 
-	Labels muster.Map `json:"labels"`
+	Labels model.Map `json:"labels"`
 
 	Check json.RawMessage `json:"check"`
 }
@@ -1954,13 +1954,13 @@ func (v *ImagePull) GetImage() *Image { return v.Image }
 // A systemd-nspawn container on a node.
 type Instance struct {
 	// The id of the instance, such as `i-1`; never reused.
-	ID muster.InstanceID `json:"id"`
+	ID model.InstanceID `json:"id"`
 	// The name of the instance; not unique.
 	Name string `json:"name"`
 	// The node of the instance; null while it is PENDING and after its node was pruned or removed.
 	Node *NodeRef `json:"node"`
 	// The smallest type that holds `cpuLimit` and `memLimitMb`, or LARGE if none does.
-	Type muster.InstanceType `json:"type"`
+	Type model.InstanceType `json:"type"`
 	// The CPU limit in percent of one core.
 	CPULimit int `json:"cpuLimit"`
 	// The memory limit in MiB.
@@ -1978,22 +1978,22 @@ type Instance struct {
 	// The names of the environment variables. Their values are sent only to the node.
 	EnvNames []string `json:"envNames"`
 	// The labels of the instance.
-	Labels muster.Map `json:"labels"`
+	Labels model.Map `json:"labels"`
 	// The labels that the node of the instance must have.
-	NodeSelector muster.Map `json:"nodeSelector"`
+	NodeSelector model.Map `json:"nodeSelector"`
 	// The volumes and host directories that are mounted into the instance.
-	Volumes []muster.VolumeMount `json:"volumes"`
+	Volumes []model.VolumeMount `json:"volumes"`
 	// The limit of the instance's own disk, in MiB; 0 for no limit.
 	DiskLimitMB int `json:"diskLimitMb"`
 	// The observed status.
-	Status muster.InstanceStatus `json:"status"`
+	Status model.InstanceStatus `json:"status"`
 	// The reason for the status.
 	StatusReason string `json:"statusReason"`
 	// The observations behind an unhealthy status, including those about the node; null if healthy. Computed on each
 	// request, not in the change log.
 	UnhealthyBecause *Evidence `json:"unhealthyBecause"`
 	// The requested status.
-	Desired muster.DesiredStatus `json:"desired"`
+	Desired model.DesiredStatus `json:"desired"`
 	// The number of starts of the instance.
 	Generation int64 `json:"generation"`
 	// The name of the systemd machine on the node.
@@ -2024,7 +2024,7 @@ type Instance struct {
 }
 
 // GetID returns Instance.ID, and is useful for accessing the field via an interface.
-func (v *Instance) GetID() muster.InstanceID { return v.ID }
+func (v *Instance) GetID() model.InstanceID { return v.ID }
 
 // GetName returns Instance.Name, and is useful for accessing the field via an interface.
 func (v *Instance) GetName() string { return v.Name }
@@ -2033,7 +2033,7 @@ func (v *Instance) GetName() string { return v.Name }
 func (v *Instance) GetNode() *NodeRef { return v.Node }
 
 // GetType returns Instance.Type, and is useful for accessing the field via an interface.
-func (v *Instance) GetType() muster.InstanceType { return v.Type }
+func (v *Instance) GetType() model.InstanceType { return v.Type }
 
 // GetCPULimit returns Instance.CPULimit, and is useful for accessing the field via an interface.
 func (v *Instance) GetCPULimit() int { return v.CPULimit }
@@ -2060,19 +2060,19 @@ func (v *Instance) GetCommand() []string { return v.Command }
 func (v *Instance) GetEnvNames() []string { return v.EnvNames }
 
 // GetLabels returns Instance.Labels, and is useful for accessing the field via an interface.
-func (v *Instance) GetLabels() muster.Map { return v.Labels }
+func (v *Instance) GetLabels() model.Map { return v.Labels }
 
 // GetNodeSelector returns Instance.NodeSelector, and is useful for accessing the field via an interface.
-func (v *Instance) GetNodeSelector() muster.Map { return v.NodeSelector }
+func (v *Instance) GetNodeSelector() model.Map { return v.NodeSelector }
 
 // GetVolumes returns Instance.Volumes, and is useful for accessing the field via an interface.
-func (v *Instance) GetVolumes() []muster.VolumeMount { return v.Volumes }
+func (v *Instance) GetVolumes() []model.VolumeMount { return v.Volumes }
 
 // GetDiskLimitMB returns Instance.DiskLimitMB, and is useful for accessing the field via an interface.
 func (v *Instance) GetDiskLimitMB() int { return v.DiskLimitMB }
 
 // GetStatus returns Instance.Status, and is useful for accessing the field via an interface.
-func (v *Instance) GetStatus() muster.InstanceStatus { return v.Status }
+func (v *Instance) GetStatus() model.InstanceStatus { return v.Status }
 
 // GetStatusReason returns Instance.StatusReason, and is useful for accessing the field via an interface.
 func (v *Instance) GetStatusReason() string { return v.StatusReason }
@@ -2081,7 +2081,7 @@ func (v *Instance) GetStatusReason() string { return v.StatusReason }
 func (v *Instance) GetUnhealthyBecause() *Evidence { return v.UnhealthyBecause }
 
 // GetDesired returns Instance.Desired, and is useful for accessing the field via an interface.
-func (v *Instance) GetDesired() muster.DesiredStatus { return v.Desired }
+func (v *Instance) GetDesired() model.DesiredStatus { return v.Desired }
 
 // GetGeneration returns Instance.Generation, and is useful for accessing the field via an interface.
 func (v *Instance) GetGeneration() int64 { return v.Generation }
@@ -2174,11 +2174,11 @@ func (v *InstanceEdge) GetNode() *Instance { return v.Node }
 type InstanceLogsResponse struct {
 	// Streams the console output of an instance until the instance is terminated. On the error UNAVAILABLE its node is
 	// disconnected: resume later with `after`.
-	InstanceLogs *muster.LogPiece `json:"instanceLogs"`
+	InstanceLogs *model.LogPiece `json:"instanceLogs"`
 }
 
 // GetInstanceLogs returns InstanceLogsResponse.InstanceLogs, and is useful for accessing the field via an interface.
-func (v *InstanceLogsResponse) GetInstanceLogs() *muster.LogPiece { return v.InstanceLogs }
+func (v *InstanceLogsResponse) GetInstanceLogs() *model.LogPiece { return v.InstanceLogs }
 
 // InstanceName includes the requested fields of the GraphQL type Instance.
 // The GraphQL type's documentation follows.
@@ -2186,21 +2186,21 @@ func (v *InstanceLogsResponse) GetInstanceLogs() *muster.LogPiece { return v.Ins
 // A systemd-nspawn container on a node.
 type InstanceName struct {
 	// The id of the instance, such as `i-1`; never reused.
-	ID muster.InstanceID `json:"id"`
+	ID model.InstanceID `json:"id"`
 	// The name of the instance; not unique.
 	Name string `json:"name"`
 	// The observed status.
-	Status muster.InstanceStatus `json:"status"`
+	Status model.InstanceStatus `json:"status"`
 }
 
 // GetID returns InstanceName.ID, and is useful for accessing the field via an interface.
-func (v *InstanceName) GetID() muster.InstanceID { return v.ID }
+func (v *InstanceName) GetID() model.InstanceID { return v.ID }
 
 // GetName returns InstanceName.Name, and is useful for accessing the field via an interface.
 func (v *InstanceName) GetName() string { return v.Name }
 
 // GetStatus returns InstanceName.Status, and is useful for accessing the field via an interface.
-func (v *InstanceName) GetStatus() muster.InstanceStatus { return v.Status }
+func (v *InstanceName) GetStatus() model.InstanceStatus { return v.Status }
 
 // InstanceTypeInfo includes the GraphQL fields of InstanceTypeInfo requested by the fragment InstanceTypeInfo.
 // The GraphQL type's documentation follows.
@@ -2208,7 +2208,7 @@ func (v *InstanceName) GetStatus() muster.InstanceStatus { return v.Status }
 // The resources of an instance type.
 type InstanceTypeInfo struct {
 	// The instance type.
-	Type muster.InstanceType `json:"type"`
+	Type model.InstanceType `json:"type"`
 	// The CPU limit in percent of one core.
 	CPULimit int `json:"cpuLimit"`
 	// The memory limit in MiB.
@@ -2216,7 +2216,7 @@ type InstanceTypeInfo struct {
 }
 
 // GetType returns InstanceTypeInfo.Type, and is useful for accessing the field via an interface.
-func (v *InstanceTypeInfo) GetType() muster.InstanceType { return v.Type }
+func (v *InstanceTypeInfo) GetType() model.InstanceType { return v.Type }
 
 // GetCPULimit returns InstanceTypeInfo.CPULimit, and is useful for accessing the field via an interface.
 func (v *InstanceTypeInfo) GetCPULimit() int { return v.CPULimit }
@@ -2230,13 +2230,13 @@ func (v *InstanceTypeInfo) GetMemLimitMB() int { return v.MemLimitMB }
 // A systemd-nspawn container on a node.
 type InstanceUsage struct {
 	// The id of the instance, such as `i-1`; never reused.
-	ID muster.InstanceID `json:"id"`
+	ID model.InstanceID `json:"id"`
 	// The name of the instance; not unique.
 	Name string `json:"name"`
 	// The node of the instance; null while it is PENDING and after its node was pruned or removed.
 	Node *NodeName `json:"node"`
 	// The observed status.
-	Status muster.InstanceStatus `json:"status"`
+	Status model.InstanceStatus `json:"status"`
 	// The CPU limit in percent of one core.
 	CPULimit int `json:"cpuLimit"`
 	// The memory limit in MiB.
@@ -2244,11 +2244,11 @@ type InstanceUsage struct {
 	// The limit of the instance's own disk, in MiB; 0 for no limit.
 	DiskLimitMB int `json:"diskLimitMb"`
 	// The measured usage; null if the instance does not run or its node has not reported recently.
-	Usage *muster.Usage `json:"usage"`
+	Usage *model.Usage `json:"usage"`
 }
 
 // GetID returns InstanceUsage.ID, and is useful for accessing the field via an interface.
-func (v *InstanceUsage) GetID() muster.InstanceID { return v.ID }
+func (v *InstanceUsage) GetID() model.InstanceID { return v.ID }
 
 // GetName returns InstanceUsage.Name, and is useful for accessing the field via an interface.
 func (v *InstanceUsage) GetName() string { return v.Name }
@@ -2257,7 +2257,7 @@ func (v *InstanceUsage) GetName() string { return v.Name }
 func (v *InstanceUsage) GetNode() *NodeName { return v.Node }
 
 // GetStatus returns InstanceUsage.Status, and is useful for accessing the field via an interface.
-func (v *InstanceUsage) GetStatus() muster.InstanceStatus { return v.Status }
+func (v *InstanceUsage) GetStatus() model.InstanceStatus { return v.Status }
 
 // GetCPULimit returns InstanceUsage.CPULimit, and is useful for accessing the field via an interface.
 func (v *InstanceUsage) GetCPULimit() int { return v.CPULimit }
@@ -2269,7 +2269,7 @@ func (v *InstanceUsage) GetMemLimitMB() int { return v.MemLimitMB }
 func (v *InstanceUsage) GetDiskLimitMB() int { return v.DiskLimitMB }
 
 // GetUsage returns InstanceUsage.Usage, and is useful for accessing the field via an interface.
-func (v *InstanceUsage) GetUsage() *muster.Usage { return v.Usage }
+func (v *InstanceUsage) GetUsage() *model.Usage { return v.Usage }
 
 // InstanceUsageConnection includes the GraphQL fields of InstanceConnection requested by the fragment InstanceUsageConnection.
 // The GraphQL type's documentation follows.
@@ -2308,14 +2308,14 @@ type InstanceWarningsInstance struct {
 	// The name of the instance; not unique.
 	Name string `json:"name"`
 	// A warning for each volume of an app to which this instance, which is no replica, can write without `shared`.
-	Warnings []muster.Warning `json:"warnings"`
+	Warnings []model.Warning `json:"warnings"`
 }
 
 // GetName returns InstanceWarningsInstance.Name, and is useful for accessing the field via an interface.
 func (v *InstanceWarningsInstance) GetName() string { return v.Name }
 
 // GetWarnings returns InstanceWarningsInstance.Warnings, and is useful for accessing the field via an interface.
-func (v *InstanceWarningsInstance) GetWarnings() []muster.Warning { return v.Warnings }
+func (v *InstanceWarningsInstance) GetWarnings() []model.Warning { return v.Warnings }
 
 // InstanceWarningsResponse is returned by InstanceWarnings on success.
 type InstanceWarningsResponse struct {
@@ -2373,11 +2373,11 @@ func (v *JoinNodeResponse) GetJoinNode() *JoinNodeJoinNodeJoinNodePayload { retu
 // A credential with which machines join the cluster as nodes.
 type JoinToken struct {
 	// The id of the token, such as `t-1`; never reused.
-	ID muster.TokenID `json:"id"`
+	ID model.TokenID `json:"id"`
 	// The role of nodes that join with the token; null to leave it to their agents.
-	Role *muster.NodeRole `json:"role"`
+	Role *model.NodeRole `json:"role"`
 	// The initial labels of nodes that join with the token.
-	Labels muster.Map `json:"labels"`
+	Labels model.Map `json:"labels"`
 	// Whether servers join with the token, and not nodes.
 	Server bool `json:"server"`
 	// The number of machines that may join with the token.
@@ -2393,13 +2393,13 @@ type JoinToken struct {
 }
 
 // GetID returns JoinToken.ID, and is useful for accessing the field via an interface.
-func (v *JoinToken) GetID() muster.TokenID { return v.ID }
+func (v *JoinToken) GetID() model.TokenID { return v.ID }
 
 // GetRole returns JoinToken.Role, and is useful for accessing the field via an interface.
-func (v *JoinToken) GetRole() *muster.NodeRole { return v.Role }
+func (v *JoinToken) GetRole() *model.NodeRole { return v.Role }
 
 // GetLabels returns JoinToken.Labels, and is useful for accessing the field via an interface.
-func (v *JoinToken) GetLabels() muster.Map { return v.Labels }
+func (v *JoinToken) GetLabels() model.Map { return v.Labels }
 
 // GetServer returns JoinToken.Server, and is useful for accessing the field via an interface.
 func (v *JoinToken) GetServer() bool { return v.Server }
@@ -2690,11 +2690,11 @@ func (v *ListNodesResponse) GetNodes() *NodeConnection { return v.Nodes }
 // A systemd-nspawn container on a node.
 type ListRefusalsInstance struct {
 	// The current reason of each node for not accepting the PENDING instance; null if the instance is not PENDING.
-	PendingBecause []muster.Refusal `json:"pendingBecause"`
+	PendingBecause []model.Refusal `json:"pendingBecause"`
 }
 
 // GetPendingBecause returns ListRefusalsInstance.PendingBecause, and is useful for accessing the field via an interface.
-func (v *ListRefusalsInstance) GetPendingBecause() []muster.Refusal { return v.PendingBecause }
+func (v *ListRefusalsInstance) GetPendingBecause() []model.Refusal { return v.PendingBecause }
 
 // ListRefusalsResponse is returned by ListRefusals on success.
 type ListRefusalsResponse struct {
@@ -2717,11 +2717,11 @@ func (v *ListRegistryLoginsResponse) GetRegistryLogins() []RegistryLogin { retur
 // ListServersResponse is returned by ListServers on success.
 type ListServersResponse struct {
 	// Lists the servers of the cluster, sorted by name.
-	Servers []*muster.Server `json:"servers"`
+	Servers []*model.Server `json:"servers"`
 }
 
 // GetServers returns ListServersResponse.Servers, and is useful for accessing the field via an interface.
-func (v *ListServersResponse) GetServers() []*muster.Server { return v.Servers }
+func (v *ListServersResponse) GetServers() []*model.Server { return v.Servers }
 
 // ListServicesResponse is returned by ListServices on success.
 type ListServicesResponse struct {
@@ -2769,11 +2769,11 @@ func (v *ListVolumeJobsVolumeJobsVolumeJobConnection) GetPageInfo() PageInfo { r
 // A job with its cursor.
 type ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge struct {
 	// The job.
-	Node muster.VolumeJob `json:"-"`
+	Node model.VolumeJob `json:"-"`
 }
 
 // GetNode returns ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge.Node, and is useful for accessing the field via an interface.
-func (v *ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge) GetNode() muster.VolumeJob {
+func (v *ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge) GetNode() model.VolumeJob {
 	return v.Node
 }
 
@@ -2877,11 +2877,11 @@ func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnection) GetPageInfo() Pag
 // A record with its cursor.
 type ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge struct {
 	// The record.
-	Node muster.VolumeRecord `json:"-"`
+	Node model.VolumeRecord `json:"-"`
 }
 
 // GetNode returns ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge.Node, and is useful for accessing the field via an interface.
-func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge) GetNode() muster.VolumeRecord {
+func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge) GetNode() model.VolumeRecord {
 	return v.Node
 }
 
@@ -3019,9 +3019,9 @@ func (v *LookUpRegistrationsResponse) GetRegistrations() *Entries { return v.Reg
 // A machine with an agent.
 type Node struct {
 	// The name of the node, chosen by its agent; the hostname by default.
-	ID muster.NodeID `json:"id"`
+	ID model.NodeID `json:"id"`
 	// The unique identity that the server issued to the node; never reused.
-	UID muster.NodeUID `json:"uid"`
+	UID model.NodeUID `json:"uid"`
 	// The hostname of the machine.
 	Hostname string `json:"hostname"`
 	// The IP address at which the server and other nodes reach the node.
@@ -3029,13 +3029,13 @@ type Node struct {
 	// The port of the agent.
 	Port int `json:"port"`
 	// The purpose of the node.
-	Role muster.NodeRole `json:"role"`
+	Role model.NodeRole `json:"role"`
 	// The number of CPUs available to instances.
 	CPUCount int `json:"cpuCount"`
 	// The memory available to instances, in MiB, without the part reserved for the machine.
 	MemoryMB int `json:"memoryMb"`
 	// The status that the server observed.
-	Status muster.NodeStatus `json:"status"`
+	Status model.NodeStatus `json:"status"`
 	// The reason for the status.
 	StatusReason string `json:"statusReason"`
 	// The time of the last change of the status.
@@ -3048,7 +3048,7 @@ type Node struct {
 	// The progress of a drain; null if the node is not being drained.
 	Drain *NodeDrain `json:"drain"`
 	// The labels from its agent, with the edits of operators applied.
-	Labels muster.Map `json:"labels"`
+	Labels model.Map `json:"labels"`
 	// The time of the last message from the agent; not in the change log.
 	LastSeen *time.Time `json:"lastSeen"`
 	// The number of starts of the agent.
@@ -3070,7 +3070,7 @@ type Node struct {
 	Features []string `json:"features"`
 	// Problems that do not make the node UNHEALTHY: its agent sends heartbeats, but something on the machine needs
 	// attention.
-	Conditions []muster.NodeCondition `json:"conditions"`
+	Conditions []model.NodeCondition `json:"conditions"`
 	// The subnet of its instances, a /24 in CIDR notation.
 	Subnet string `json:"subnet"`
 	// The last revision at which the assignments of the node changed.
@@ -3080,16 +3080,16 @@ type Node struct {
 	// The revision of the last change of this object.
 	Revision int64 `json:"revision"`
 	// The resources reserved by its instances.
-	Allocated muster.Capacity `json:"allocated"`
+	Allocated model.Capacity `json:"allocated"`
 	// The resources left for new instances.
-	Free muster.Capacity `json:"free"`
+	Free model.Capacity `json:"free"`
 }
 
 // GetID returns Node.ID, and is useful for accessing the field via an interface.
-func (v *Node) GetID() muster.NodeID { return v.ID }
+func (v *Node) GetID() model.NodeID { return v.ID }
 
 // GetUID returns Node.UID, and is useful for accessing the field via an interface.
-func (v *Node) GetUID() muster.NodeUID { return v.UID }
+func (v *Node) GetUID() model.NodeUID { return v.UID }
 
 // GetHostname returns Node.Hostname, and is useful for accessing the field via an interface.
 func (v *Node) GetHostname() string { return v.Hostname }
@@ -3101,7 +3101,7 @@ func (v *Node) GetAddr() string { return v.Addr }
 func (v *Node) GetPort() int { return v.Port }
 
 // GetRole returns Node.Role, and is useful for accessing the field via an interface.
-func (v *Node) GetRole() muster.NodeRole { return v.Role }
+func (v *Node) GetRole() model.NodeRole { return v.Role }
 
 // GetCPUCount returns Node.CPUCount, and is useful for accessing the field via an interface.
 func (v *Node) GetCPUCount() int { return v.CPUCount }
@@ -3110,7 +3110,7 @@ func (v *Node) GetCPUCount() int { return v.CPUCount }
 func (v *Node) GetMemoryMB() int { return v.MemoryMB }
 
 // GetStatus returns Node.Status, and is useful for accessing the field via an interface.
-func (v *Node) GetStatus() muster.NodeStatus { return v.Status }
+func (v *Node) GetStatus() model.NodeStatus { return v.Status }
 
 // GetStatusReason returns Node.StatusReason, and is useful for accessing the field via an interface.
 func (v *Node) GetStatusReason() string { return v.StatusReason }
@@ -3128,7 +3128,7 @@ func (v *Node) GetSchedulable() bool { return v.Schedulable }
 func (v *Node) GetDrain() *NodeDrain { return v.Drain }
 
 // GetLabels returns Node.Labels, and is useful for accessing the field via an interface.
-func (v *Node) GetLabels() muster.Map { return v.Labels }
+func (v *Node) GetLabels() model.Map { return v.Labels }
 
 // GetLastSeen returns Node.LastSeen, and is useful for accessing the field via an interface.
 func (v *Node) GetLastSeen() *time.Time { return v.LastSeen }
@@ -3158,7 +3158,7 @@ func (v *Node) GetDiskLimits() bool { return v.DiskLimits }
 func (v *Node) GetFeatures() []string { return v.Features }
 
 // GetConditions returns Node.Conditions, and is useful for accessing the field via an interface.
-func (v *Node) GetConditions() []muster.NodeCondition { return v.Conditions }
+func (v *Node) GetConditions() []model.NodeCondition { return v.Conditions }
 
 // GetSubnet returns Node.Subnet, and is useful for accessing the field via an interface.
 func (v *Node) GetSubnet() string { return v.Subnet }
@@ -3173,10 +3173,10 @@ func (v *Node) GetRegisteredAt() time.Time { return v.RegisteredAt }
 func (v *Node) GetRevision() int64 { return v.Revision }
 
 // GetAllocated returns Node.Allocated, and is useful for accessing the field via an interface.
-func (v *Node) GetAllocated() muster.Capacity { return v.Allocated }
+func (v *Node) GetAllocated() model.Capacity { return v.Allocated }
 
 // GetFree returns Node.Free, and is useful for accessing the field via an interface.
-func (v *Node) GetFree() muster.Capacity { return v.Free }
+func (v *Node) GetFree() model.Capacity { return v.Free }
 
 // NodeByIDResponse is returned by NodeByID on success.
 type NodeByIDResponse struct {
@@ -3264,11 +3264,11 @@ func (v *NodeEdge) GetNode() *Node { return v.Node }
 // A machine with an agent.
 type NodeName struct {
 	// The name of the node, chosen by its agent; the hostname by default.
-	ID muster.NodeID `json:"id"`
+	ID model.NodeID `json:"id"`
 }
 
 // GetID returns NodeName.ID, and is useful for accessing the field via an interface.
-func (v *NodeName) GetID() muster.NodeID { return v.ID }
+func (v *NodeName) GetID() model.NodeID { return v.ID }
 
 // NodeRef includes the requested fields of the GraphQL type Node.
 // The GraphQL type's documentation follows.
@@ -3276,16 +3276,16 @@ func (v *NodeName) GetID() muster.NodeID { return v.ID }
 // A machine with an agent.
 type NodeRef struct {
 	// The name of the node, chosen by its agent; the hostname by default.
-	ID muster.NodeID `json:"id"`
+	ID model.NodeID `json:"id"`
 	// The unique identity that the server issued to the node; never reused.
-	UID muster.NodeUID `json:"uid"`
+	UID model.NodeUID `json:"uid"`
 }
 
 // GetID returns NodeRef.ID, and is useful for accessing the field via an interface.
-func (v *NodeRef) GetID() muster.NodeID { return v.ID }
+func (v *NodeRef) GetID() model.NodeID { return v.ID }
 
 // GetUID returns NodeRef.UID, and is useful for accessing the field via an interface.
-func (v *NodeRef) GetUID() muster.NodeUID { return v.UID }
+func (v *NodeRef) GetUID() model.NodeUID { return v.UID }
 
 // NodeUsage includes the GraphQL fields of Node requested by the fragment NodeUsage.
 // The GraphQL type's documentation follows.
@@ -3293,29 +3293,29 @@ func (v *NodeRef) GetUID() muster.NodeUID { return v.UID }
 // A machine with an agent.
 type NodeUsage struct {
 	// The name of the node, chosen by its agent; the hostname by default.
-	ID muster.NodeID `json:"id"`
+	ID model.NodeID `json:"id"`
 	// The unique identity that the server issued to the node; never reused.
-	UID muster.NodeUID `json:"uid"`
+	UID model.NodeUID `json:"uid"`
 	// The status that the server observed.
-	Status muster.NodeStatus `json:"status"`
+	Status model.NodeStatus `json:"status"`
 	// The number of CPUs available to instances.
 	CPUCount int `json:"cpuCount"`
 	// The memory available to instances, in MiB, without the part reserved for the machine.
 	MemoryMB int `json:"memoryMb"`
 	// The resources reserved by its instances.
-	Allocated muster.Capacity `json:"allocated"`
+	Allocated model.Capacity `json:"allocated"`
 	// The measured usage of the whole machine; null if the agent has not reported recently.
-	Usage *muster.Usage `json:"usage"`
+	Usage *model.Usage `json:"usage"`
 }
 
 // GetID returns NodeUsage.ID, and is useful for accessing the field via an interface.
-func (v *NodeUsage) GetID() muster.NodeID { return v.ID }
+func (v *NodeUsage) GetID() model.NodeID { return v.ID }
 
 // GetUID returns NodeUsage.UID, and is useful for accessing the field via an interface.
-func (v *NodeUsage) GetUID() muster.NodeUID { return v.UID }
+func (v *NodeUsage) GetUID() model.NodeUID { return v.UID }
 
 // GetStatus returns NodeUsage.Status, and is useful for accessing the field via an interface.
-func (v *NodeUsage) GetStatus() muster.NodeStatus { return v.Status }
+func (v *NodeUsage) GetStatus() model.NodeStatus { return v.Status }
 
 // GetCPUCount returns NodeUsage.CPUCount, and is useful for accessing the field via an interface.
 func (v *NodeUsage) GetCPUCount() int { return v.CPUCount }
@@ -3324,10 +3324,10 @@ func (v *NodeUsage) GetCPUCount() int { return v.CPUCount }
 func (v *NodeUsage) GetMemoryMB() int { return v.MemoryMB }
 
 // GetAllocated returns NodeUsage.Allocated, and is useful for accessing the field via an interface.
-func (v *NodeUsage) GetAllocated() muster.Capacity { return v.Allocated }
+func (v *NodeUsage) GetAllocated() model.Capacity { return v.Allocated }
 
 // GetUsage returns NodeUsage.Usage, and is useful for accessing the field via an interface.
-func (v *NodeUsage) GetUsage() *muster.Usage { return v.Usage }
+func (v *NodeUsage) GetUsage() *model.Usage { return v.Usage }
 
 // NodeUsageConnection includes the GraphQL fields of NodeConnection requested by the fragment NodeUsageConnection.
 // The GraphQL type's documentation follows.
@@ -3439,20 +3439,20 @@ func (v *PauseRolloutResponse) GetPauseRollout() *PauseRolloutPauseRolloutPauseR
 type PlanAppResponse struct {
 	// Returns what `deployApp` would change and where the scheduler would place each replica. It changes nothing, except
 	// that the server pulls an image that the cluster lacks.
-	PlanApp *muster.AppPlan `json:"planApp"`
+	PlanApp *model.AppPlan `json:"planApp"`
 }
 
 // GetPlanApp returns PlanAppResponse.PlanApp, and is useful for accessing the field via an interface.
-func (v *PlanAppResponse) GetPlanApp() *muster.AppPlan { return v.PlanApp }
+func (v *PlanAppResponse) GetPlanApp() *model.AppPlan { return v.PlanApp }
 
 // PlanDrainResponse is returned by PlanDrain on success.
 type PlanDrainResponse struct {
 	// Returns what `drainNode` would do with each instance that runs on a node. It changes nothing.
-	PlanDrain []muster.Move `json:"planDrain"`
+	PlanDrain []model.Move `json:"planDrain"`
 }
 
 // GetPlanDrain returns PlanDrainResponse.PlanDrain, and is useful for accessing the field via an interface.
-func (v *PlanDrainResponse) GetPlanDrain() []muster.Move { return v.PlanDrain }
+func (v *PlanDrainResponse) GetPlanDrain() []model.Move { return v.PlanDrain }
 
 // PullImagePullImagePullImagePayload includes the requested fields of the GraphQL type PullImagePayload.
 // The GraphQL type's documentation follows.
@@ -3489,11 +3489,11 @@ func (v *ReadAppBackupsResponse) GetApp() *AppBackups { return v.App }
 // ReadAssignmentsResponse is returned by ReadAssignments on success.
 type ReadAssignmentsResponse struct {
 	// For agents: returns everything that a node has to run.
-	Assignments *muster.Assignments `json:"-"`
+	Assignments *model.Assignments `json:"-"`
 }
 
 // GetAssignments returns ReadAssignmentsResponse.Assignments, and is useful for accessing the field via an interface.
-func (v *ReadAssignmentsResponse) GetAssignments() *muster.Assignments { return v.Assignments }
+func (v *ReadAssignmentsResponse) GetAssignments() *model.Assignments { return v.Assignments }
 
 func (v *ReadAssignmentsResponse) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -3516,7 +3516,7 @@ func (v *ReadAssignmentsResponse) UnmarshalJSON(b []byte) error {
 		dst := &v.Assignments
 		src := firstPass.Assignments
 		if len(src) != 0 && string(src) != "null" {
-			*dst = new(muster.Assignments)
+			*dst = new(model.Assignments)
 			err = UnmarshalAssignments(
 				src, *dst)
 			if err != nil {
@@ -3573,11 +3573,11 @@ func (v *ReadClusterHealthResponse) GetClusterHealth() *ClusterHealth { return v
 type ReadImageTagResponse struct {
 	// Asks the registry of an image for the present digest of its tag, which takes up to 3 s. Returns null if the image does
 	// not exist or was not pulled by a tag.
-	ImageTag *muster.ImageTag `json:"imageTag"`
+	ImageTag *model.ImageTag `json:"imageTag"`
 }
 
 // GetImageTag returns ReadImageTagResponse.ImageTag, and is useful for accessing the field via an interface.
-func (v *ReadImageTagResponse) GetImageTag() *muster.ImageTag { return v.ImageTag }
+func (v *ReadImageTagResponse) GetImageTag() *model.ImageTag { return v.ImageTag }
 
 // ReadLastBackupClusterHealth includes the requested fields of the GraphQL type ClusterHealth.
 // The GraphQL type's documentation follows.
@@ -3585,11 +3585,11 @@ func (v *ReadImageTagResponse) GetImageTag() *muster.ImageTag { return v.ImageTa
 // The health of the cluster.
 type ReadLastBackupClusterHealth struct {
 	// The last completed backup of the server; null if there is none.
-	LastBackup *muster.Backup `json:"lastBackup"`
+	LastBackup *model.Backup `json:"lastBackup"`
 }
 
 // GetLastBackup returns ReadLastBackupClusterHealth.LastBackup, and is useful for accessing the field via an interface.
-func (v *ReadLastBackupClusterHealth) GetLastBackup() *muster.Backup { return v.LastBackup }
+func (v *ReadLastBackupClusterHealth) GetLastBackup() *model.Backup { return v.LastBackup }
 
 // ReadLastBackupResponse is returned by ReadLastBackup on success.
 type ReadLastBackupResponse struct {
@@ -3605,20 +3605,20 @@ func (v *ReadLastBackupResponse) GetClusterHealth() *ReadLastBackupClusterHealth
 // ReadPeerChangesResponse is returned by ReadPeerChanges on success.
 type ReadPeerChangesResponse struct {
 	// For agents: returns how the peers of a node have changed since an earlier tag.
-	PeerChanges *muster.PeerChanges `json:"peerChanges"`
+	PeerChanges *model.PeerChanges `json:"peerChanges"`
 }
 
 // GetPeerChanges returns ReadPeerChangesResponse.PeerChanges, and is useful for accessing the field via an interface.
-func (v *ReadPeerChangesResponse) GetPeerChanges() *muster.PeerChanges { return v.PeerChanges }
+func (v *ReadPeerChangesResponse) GetPeerChanges() *model.PeerChanges { return v.PeerChanges }
 
 // ReadPeersResponse is returned by ReadPeers on success.
 type ReadPeersResponse struct {
 	// For agents: returns the other nodes and the subnets of their instances, for routing.
-	Peers *muster.Peers `json:"peers"`
+	Peers *model.Peers `json:"peers"`
 }
 
 // GetPeers returns ReadPeersResponse.Peers, and is useful for accessing the field via an interface.
-func (v *ReadPeersResponse) GetPeers() *muster.Peers { return v.Peers }
+func (v *ReadPeersResponse) GetPeers() *model.Peers { return v.Peers }
 
 // ReadServerInfoResponse is returned by ReadServerInfo on success.
 type ReadServerInfoResponse struct {
@@ -3647,14 +3647,14 @@ type Recovery struct {
 	// The app.
 	App *App `json:"app"`
 	// The restores for which the replicas wait.
-	Jobs []muster.VolumeJob `json:"-"`
+	Jobs []model.VolumeJob `json:"-"`
 }
 
 // GetApp returns Recovery.App, and is useful for accessing the field via an interface.
 func (v *Recovery) GetApp() *App { return v.App }
 
 // GetJobs returns Recovery.Jobs, and is useful for accessing the field via an interface.
-func (v *Recovery) GetJobs() []muster.VolumeJob { return v.Jobs }
+func (v *Recovery) GetJobs() []model.VolumeJob { return v.Jobs }
 
 func (v *Recovery) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -3677,7 +3677,7 @@ func (v *Recovery) UnmarshalJSON(b []byte) error {
 		dst := &v.Jobs
 		src := firstPass.Jobs
 		*dst = make(
-			[]muster.VolumeJob,
+			[]model.VolumeJob,
 			len(src))
 		for i, src := range src {
 			dst := &(*dst)[i]
@@ -3863,7 +3863,7 @@ type Release struct {
 	// The release of which `restartApp` made this copy; 0 for a deployment.
 	RestartOf int `json:"restartOf"`
 	// The status.
-	Status muster.ReleaseStatus `json:"status"`
+	Status model.ReleaseStatus `json:"status"`
 	// Why it has failed, or what has replaced it.
 	StatusReason string `json:"statusReason"`
 	// For a FAILED release: the answers of the failed checks and the last log lines of the replica. Values of variables that
@@ -3898,7 +3898,7 @@ func (v *Release) GetNumber() int { return v.Number }
 func (v *Release) GetRestartOf() int { return v.RestartOf }
 
 // GetStatus returns Release.Status, and is useful for accessing the field via an interface.
-func (v *Release) GetStatus() muster.ReleaseStatus { return v.Status }
+func (v *Release) GetStatus() model.ReleaseStatus { return v.Status }
 
 // GetStatusReason returns Release.StatusReason, and is useful for accessing the field via an interface.
 func (v *Release) GetStatusReason() string { return v.StatusReason }
@@ -3973,15 +3973,15 @@ type ReleaseSpec struct {
 	// The disk limit in MiB; 0 for none.
 	DiskLimitMB int `json:"diskLimitMb"`
 	// The requested volumes and host directories.
-	Volumes []muster.VolumeMount `json:"volumes"`
+	Volumes []model.VolumeMount `json:"volumes"`
 	// The added Linux capabilities.
 	Capabilities []string `json:"capabilities"`
 	// The labels of the instances.
-	Labels *muster.Map `json:"labels"`
+	Labels *model.Map `json:"labels"`
 	// The only permitted node; null for any.
 	NodeID *string `json:"nodeId"`
 	// The labels that nodes must have.
-	NodeSelector *muster.Map `json:"nodeSelector"`
+	NodeSelector *model.Map `json:"nodeSelector"`
 	// The URL of the files; empty for none.
 	DeployURL string `json:"deployUrl"`
 	// The checksum of the files, as requested or as first downloaded.
@@ -3997,13 +3997,13 @@ type ReleaseSpec struct {
 	// The port in the instance; 0 for none.
 	Port int `json:"port"`
 	// The port of the node; null for none.
-	Publish *muster.Published `json:"publish"`
+	Publish *model.Published `json:"publish"`
 	// The health checks.
-	Checks []muster.Check `json:"-"`
+	Checks []model.Check `json:"-"`
 	// The restart policy.
-	Restart muster.RestartPolicy `json:"-"`
+	Restart model.RestartPolicy `json:"-"`
 	// The entries in the discovery feed.
-	RegisterWhenStable []muster.RegistrationSpec `json:"-"`
+	RegisterWhenStable []model.RegistrationSpec `json:"-"`
 	// Whether entries are withdrawn while other hosts cannot reach the port.
 	RequireReachable bool `json:"requireReachable"`
 	// How long a replica must be healthy before it gets requests.
@@ -4025,19 +4025,19 @@ func (v *ReleaseSpec) GetMemLimitMB() int { return v.MemLimitMB }
 func (v *ReleaseSpec) GetDiskLimitMB() int { return v.DiskLimitMB }
 
 // GetVolumes returns ReleaseSpec.Volumes, and is useful for accessing the field via an interface.
-func (v *ReleaseSpec) GetVolumes() []muster.VolumeMount { return v.Volumes }
+func (v *ReleaseSpec) GetVolumes() []model.VolumeMount { return v.Volumes }
 
 // GetCapabilities returns ReleaseSpec.Capabilities, and is useful for accessing the field via an interface.
 func (v *ReleaseSpec) GetCapabilities() []string { return v.Capabilities }
 
 // GetLabels returns ReleaseSpec.Labels, and is useful for accessing the field via an interface.
-func (v *ReleaseSpec) GetLabels() *muster.Map { return v.Labels }
+func (v *ReleaseSpec) GetLabels() *model.Map { return v.Labels }
 
 // GetNodeID returns ReleaseSpec.NodeID, and is useful for accessing the field via an interface.
 func (v *ReleaseSpec) GetNodeID() *string { return v.NodeID }
 
 // GetNodeSelector returns ReleaseSpec.NodeSelector, and is useful for accessing the field via an interface.
-func (v *ReleaseSpec) GetNodeSelector() *muster.Map { return v.NodeSelector }
+func (v *ReleaseSpec) GetNodeSelector() *model.Map { return v.NodeSelector }
 
 // GetDeployURL returns ReleaseSpec.DeployURL, and is useful for accessing the field via an interface.
 func (v *ReleaseSpec) GetDeployURL() string { return v.DeployURL }
@@ -4061,16 +4061,16 @@ func (v *ReleaseSpec) GetStopSignal() string { return v.StopSignal }
 func (v *ReleaseSpec) GetPort() int { return v.Port }
 
 // GetPublish returns ReleaseSpec.Publish, and is useful for accessing the field via an interface.
-func (v *ReleaseSpec) GetPublish() *muster.Published { return v.Publish }
+func (v *ReleaseSpec) GetPublish() *model.Published { return v.Publish }
 
 // GetChecks returns ReleaseSpec.Checks, and is useful for accessing the field via an interface.
-func (v *ReleaseSpec) GetChecks() []muster.Check { return v.Checks }
+func (v *ReleaseSpec) GetChecks() []model.Check { return v.Checks }
 
 // GetRestart returns ReleaseSpec.Restart, and is useful for accessing the field via an interface.
-func (v *ReleaseSpec) GetRestart() muster.RestartPolicy { return v.Restart }
+func (v *ReleaseSpec) GetRestart() model.RestartPolicy { return v.Restart }
 
 // GetRegisterWhenStable returns ReleaseSpec.RegisterWhenStable, and is useful for accessing the field via an interface.
-func (v *ReleaseSpec) GetRegisterWhenStable() []muster.RegistrationSpec { return v.RegisterWhenStable }
+func (v *ReleaseSpec) GetRegisterWhenStable() []model.RegistrationSpec { return v.RegisterWhenStable }
 
 // GetRequireReachable returns ReleaseSpec.RequireReachable, and is useful for accessing the field via an interface.
 func (v *ReleaseSpec) GetRequireReachable() bool { return v.RequireReachable }
@@ -4106,7 +4106,7 @@ func (v *ReleaseSpec) UnmarshalJSON(b []byte) error {
 		dst := &v.Checks
 		src := firstPass.Checks
 		*dst = make(
-			[]muster.Check,
+			[]model.Check,
 			len(src))
 		for i, src := range src {
 			dst := &(*dst)[i]
@@ -4138,7 +4138,7 @@ func (v *ReleaseSpec) UnmarshalJSON(b []byte) error {
 		dst := &v.RegisterWhenStable
 		src := firstPass.RegisterWhenStable
 		*dst = make(
-			[]muster.RegistrationSpec,
+			[]model.RegistrationSpec,
 			len(src))
 		for i, src := range src {
 			dst := &(*dst)[i]
@@ -4190,15 +4190,15 @@ type __premarshalReleaseSpec struct {
 
 	DiskLimitMB int `json:"diskLimitMb"`
 
-	Volumes []muster.VolumeMount `json:"volumes"`
+	Volumes []model.VolumeMount `json:"volumes"`
 
 	Capabilities []string `json:"capabilities"`
 
-	Labels *muster.Map `json:"labels"`
+	Labels *model.Map `json:"labels"`
 
 	NodeID *string `json:"nodeId"`
 
-	NodeSelector *muster.Map `json:"nodeSelector"`
+	NodeSelector *model.Map `json:"nodeSelector"`
 
 	DeployURL string `json:"deployUrl"`
 
@@ -4214,7 +4214,7 @@ type __premarshalReleaseSpec struct {
 
 	Port int `json:"port"`
 
-	Publish *muster.Published `json:"publish"`
+	Publish *model.Published `json:"publish"`
 
 	Checks []json.RawMessage `json:"checks"`
 
@@ -4578,7 +4578,7 @@ type RestartAppRestartAppRestartAppPayload struct {
 	// The release to roll out, which may be the one that runs already.
 	Release *Release `json:"release"`
 	// The changed settings; empty for a repeated request.
-	Changes []muster.FieldChange `json:"changes"`
+	Changes []model.FieldChange `json:"changes"`
 }
 
 // GetApp returns RestartAppRestartAppRestartAppPayload.App, and is useful for accessing the field via an interface.
@@ -4588,7 +4588,7 @@ func (v *RestartAppRestartAppRestartAppPayload) GetApp() *App { return v.App }
 func (v *RestartAppRestartAppRestartAppPayload) GetRelease() *Release { return v.Release }
 
 // GetChanges returns RestartAppRestartAppRestartAppPayload.Changes, and is useful for accessing the field via an interface.
-func (v *RestartAppRestartAppRestartAppPayload) GetChanges() []muster.FieldChange { return v.Changes }
+func (v *RestartAppRestartAppRestartAppPayload) GetChanges() []model.FieldChange { return v.Changes }
 
 // RestartInstanceResponse is returned by RestartInstance on success.
 type RestartInstanceResponse struct {
@@ -4662,11 +4662,11 @@ func (v *RestoreVolumeResponse) GetRestoreVolume() *RestoreVolumeRestoreVolumeRe
 // The result of `restoreVolume`.
 type RestoreVolumeRestoreVolumeRestoreVolumePayload struct {
 	// The job.
-	Job *muster.VolumeJob `json:"-"`
+	Job *model.VolumeJob `json:"-"`
 }
 
 // GetJob returns RestoreVolumeRestoreVolumeRestoreVolumePayload.Job, and is useful for accessing the field via an interface.
-func (v *RestoreVolumeRestoreVolumeRestoreVolumePayload) GetJob() *muster.VolumeJob { return v.Job }
+func (v *RestoreVolumeRestoreVolumeRestoreVolumePayload) GetJob() *model.VolumeJob { return v.Job }
 
 func (v *RestoreVolumeRestoreVolumeRestoreVolumePayload) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -4689,7 +4689,7 @@ func (v *RestoreVolumeRestoreVolumeRestoreVolumePayload) UnmarshalJSON(b []byte)
 		dst := &v.Job
 		src := firstPass.Job
 		if len(src) != 0 && string(src) != "null" {
-			*dst = new(muster.VolumeJob)
+			*dst = new(model.VolumeJob)
 			err = UnmarshalVolumeJob(
 				src, *dst)
 			if err != nil {
@@ -4876,11 +4876,11 @@ type RollbackAppRollbackAppRollbackAppPayload struct {
 	// The release to roll out, which may be the one that runs already.
 	Release *Release `json:"release"`
 	// The changed settings; empty for a repeated request.
-	Changes []muster.FieldChange `json:"changes"`
+	Changes []model.FieldChange `json:"changes"`
 	// The volume of each path; empty for a repeated request.
-	Volumes []muster.PlannedVolume `json:"volumes"`
+	Volumes []model.PlannedVolume `json:"volumes"`
 	// The effects that may be unexpected; empty for a repeated request.
-	Warnings []muster.Warning `json:"warnings"`
+	Warnings []model.Warning `json:"warnings"`
 }
 
 // GetApp returns RollbackAppRollbackAppRollbackAppPayload.App, and is useful for accessing the field via an interface.
@@ -4890,17 +4890,15 @@ func (v *RollbackAppRollbackAppRollbackAppPayload) GetApp() *App { return v.App 
 func (v *RollbackAppRollbackAppRollbackAppPayload) GetRelease() *Release { return v.Release }
 
 // GetChanges returns RollbackAppRollbackAppRollbackAppPayload.Changes, and is useful for accessing the field via an interface.
-func (v *RollbackAppRollbackAppRollbackAppPayload) GetChanges() []muster.FieldChange {
-	return v.Changes
-}
+func (v *RollbackAppRollbackAppRollbackAppPayload) GetChanges() []model.FieldChange { return v.Changes }
 
 // GetVolumes returns RollbackAppRollbackAppRollbackAppPayload.Volumes, and is useful for accessing the field via an interface.
-func (v *RollbackAppRollbackAppRollbackAppPayload) GetVolumes() []muster.PlannedVolume {
+func (v *RollbackAppRollbackAppRollbackAppPayload) GetVolumes() []model.PlannedVolume {
 	return v.Volumes
 }
 
 // GetWarnings returns RollbackAppRollbackAppRollbackAppPayload.Warnings, and is useful for accessing the field via an interface.
-func (v *RollbackAppRollbackAppRollbackAppPayload) GetWarnings() []muster.Warning { return v.Warnings }
+func (v *RollbackAppRollbackAppRollbackAppPayload) GetWarnings() []model.Warning { return v.Warnings }
 
 // Rollout includes the requested fields of the GraphQL type Rollout.
 // The GraphQL type's documentation follows.
@@ -5084,21 +5082,21 @@ type ScaleAppWithWarningsScaleAppScaleAppPayload struct {
 	// The app.
 	App *App `json:"app"`
 	// The volume of each path.
-	Volumes []muster.PlannedVolume `json:"volumes"`
+	Volumes []model.PlannedVolume `json:"volumes"`
 	// The effects that may be unexpected.
-	Warnings []muster.Warning `json:"warnings"`
+	Warnings []model.Warning `json:"warnings"`
 }
 
 // GetApp returns ScaleAppWithWarningsScaleAppScaleAppPayload.App, and is useful for accessing the field via an interface.
 func (v *ScaleAppWithWarningsScaleAppScaleAppPayload) GetApp() *App { return v.App }
 
 // GetVolumes returns ScaleAppWithWarningsScaleAppScaleAppPayload.Volumes, and is useful for accessing the field via an interface.
-func (v *ScaleAppWithWarningsScaleAppScaleAppPayload) GetVolumes() []muster.PlannedVolume {
+func (v *ScaleAppWithWarningsScaleAppScaleAppPayload) GetVolumes() []model.PlannedVolume {
 	return v.Volumes
 }
 
 // GetWarnings returns ScaleAppWithWarningsScaleAppScaleAppPayload.Warnings, and is useful for accessing the field via an interface.
-func (v *ScaleAppWithWarningsScaleAppScaleAppPayload) GetWarnings() []muster.Warning {
+func (v *ScaleAppWithWarningsScaleAppScaleAppPayload) GetWarnings() []model.Warning {
 	return v.Warnings
 }
 
@@ -5119,11 +5117,11 @@ func (v *ScanVolumeBackupsResponse) GetScanVolumeBackups() *ScanVolumeBackupsSca
 // The result of `scanVolumeBackups`.
 type ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload struct {
 	// The job.
-	Job *muster.VolumeJob `json:"-"`
+	Job *model.VolumeJob `json:"-"`
 }
 
 // GetJob returns ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload.Job, and is useful for accessing the field via an interface.
-func (v *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload) GetJob() *muster.VolumeJob {
+func (v *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload) GetJob() *model.VolumeJob {
 	return v.Job
 }
 
@@ -5148,7 +5146,7 @@ func (v *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload) UnmarshalJS
 		dst := &v.Job
 		src := firstPass.Job
 		if len(src) != 0 && string(src) != "null" {
-			*dst = new(muster.VolumeJob)
+			*dst = new(model.VolumeJob)
 			err = UnmarshalVolumeJob(
 				src, *dst)
 			if err != nil {
@@ -5209,11 +5207,11 @@ func (v *ScheduleVolumeBackupsResponse) GetScheduleVolumeBackups() *ScheduleVolu
 // The result of `scheduleVolumeBackups`.
 type ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload struct {
 	// The record of the volume; null if it has neither a schedule nor backups.
-	Record *muster.VolumeRecord `json:"-"`
+	Record *model.VolumeRecord `json:"-"`
 }
 
 // GetRecord returns ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload.Record, and is useful for accessing the field via an interface.
-func (v *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload) GetRecord() *muster.VolumeRecord {
+func (v *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload) GetRecord() *model.VolumeRecord {
 	return v.Record
 }
 
@@ -5238,7 +5236,7 @@ func (v *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload)
 		dst := &v.Record
 		src := firstPass.Record
 		if len(src) != 0 && string(src) != "null" {
-			*dst = new(muster.VolumeRecord)
+			*dst = new(model.VolumeRecord)
 			err = UnmarshalVolumeRecord(
 				src, *dst)
 			if err != nil {
@@ -5492,11 +5490,11 @@ func (v *ServerInfo) __premarshalJSON() (*__premarshalServerInfo, error) {
 // An application in an instance.
 type Service struct {
 	// The id of the service, such as `svc-1`; never reused.
-	ID muster.ServiceID `json:"id"`
+	ID model.ServiceID `json:"id"`
 	// The name of the service, unique in its instance.
 	Name string `json:"name"`
 	// The id of its instance.
-	InstanceID muster.InstanceID `json:"instanceId"`
+	InstanceID model.InstanceID `json:"instanceId"`
 	// The node of its instance; null while the instance is PENDING and after the node was pruned or removed.
 	Node *ServiceNode `json:"node"`
 	// Whether the instance was launched for the service and is removed with it.
@@ -5521,15 +5519,15 @@ type Service struct {
 	// The port of the service in the instance; 0 for none.
 	Port int `json:"port"`
 	// The port of the node that is forwarded to the service; null for none.
-	Publish *muster.Published `json:"publish"`
+	Publish *model.Published `json:"publish"`
 	// The health checks of the service.
-	Checks []muster.Check `json:"-"`
+	Checks []model.Check `json:"-"`
 	// The latest result of each health check.
-	CheckResults []muster.CheckResult `json:"checkResults"`
+	CheckResults []model.CheckResult `json:"checkResults"`
 	// The restart policy.
-	Restart muster.RestartPolicy `json:"-"`
+	Restart model.RestartPolicy `json:"-"`
 	// The entries that the service has in the discovery feed while it is stable.
-	RegisterWhenStable []muster.RegistrationSpec `json:"-"`
+	RegisterWhenStable []model.RegistrationSpec `json:"-"`
 	// How long the service must be healthy before it counts as stable.
 	StableFor time.Duration `json:"-"`
 	// Whether the entries are withdrawn while other hosts cannot reach the published port.
@@ -5545,21 +5543,21 @@ type Service struct {
 	// it. `notRegisteredBecause` has the reason.
 	Withheld bool `json:"withheld"`
 	// Its place in an app; null for a service that was deployed directly.
-	Replica *muster.Replica `json:"replica"`
+	Replica *model.Replica `json:"replica"`
 	// The observed status.
-	Status muster.ServiceStatus `json:"status"`
+	Status model.ServiceStatus `json:"status"`
 	// The reason for the status.
 	StatusReason string `json:"statusReason"`
 	// The current health, including that of its instance and its node.
-	Health muster.ServiceHealth `json:"health"`
+	Health model.ServiceHealth `json:"health"`
 	// The health that the agent last reported, without that of the node.
-	ReportedHealth muster.ServiceHealth `json:"reportedHealth"`
+	ReportedHealth model.ServiceHealth `json:"reportedHealth"`
 	// The reason for the reported health.
 	HealthReason string `json:"healthReason"`
 	// The observations behind an unhealthy service; null if healthy. Computed on each request, not in the change log.
 	UnhealthyBecause *Evidence `json:"unhealthyBecause"`
 	// The requested status.
-	Desired muster.DesiredStatus `json:"desired"`
+	Desired model.DesiredStatus `json:"desired"`
 	// The number of requested starts.
 	Generation int64 `json:"generation"`
 	// The number of automatic restarts since the last requested start.
@@ -5581,13 +5579,13 @@ type Service struct {
 }
 
 // GetID returns Service.ID, and is useful for accessing the field via an interface.
-func (v *Service) GetID() muster.ServiceID { return v.ID }
+func (v *Service) GetID() model.ServiceID { return v.ID }
 
 // GetName returns Service.Name, and is useful for accessing the field via an interface.
 func (v *Service) GetName() string { return v.Name }
 
 // GetInstanceID returns Service.InstanceID, and is useful for accessing the field via an interface.
-func (v *Service) GetInstanceID() muster.InstanceID { return v.InstanceID }
+func (v *Service) GetInstanceID() model.InstanceID { return v.InstanceID }
 
 // GetNode returns Service.Node, and is useful for accessing the field via an interface.
 func (v *Service) GetNode() *ServiceNode { return v.Node }
@@ -5623,19 +5621,19 @@ func (v *Service) GetStopSignal() string { return v.StopSignal }
 func (v *Service) GetPort() int { return v.Port }
 
 // GetPublish returns Service.Publish, and is useful for accessing the field via an interface.
-func (v *Service) GetPublish() *muster.Published { return v.Publish }
+func (v *Service) GetPublish() *model.Published { return v.Publish }
 
 // GetChecks returns Service.Checks, and is useful for accessing the field via an interface.
-func (v *Service) GetChecks() []muster.Check { return v.Checks }
+func (v *Service) GetChecks() []model.Check { return v.Checks }
 
 // GetCheckResults returns Service.CheckResults, and is useful for accessing the field via an interface.
-func (v *Service) GetCheckResults() []muster.CheckResult { return v.CheckResults }
+func (v *Service) GetCheckResults() []model.CheckResult { return v.CheckResults }
 
 // GetRestart returns Service.Restart, and is useful for accessing the field via an interface.
-func (v *Service) GetRestart() muster.RestartPolicy { return v.Restart }
+func (v *Service) GetRestart() model.RestartPolicy { return v.Restart }
 
 // GetRegisterWhenStable returns Service.RegisterWhenStable, and is useful for accessing the field via an interface.
-func (v *Service) GetRegisterWhenStable() []muster.RegistrationSpec { return v.RegisterWhenStable }
+func (v *Service) GetRegisterWhenStable() []model.RegistrationSpec { return v.RegisterWhenStable }
 
 // GetStableFor returns Service.StableFor, and is useful for accessing the field via an interface.
 func (v *Service) GetStableFor() time.Duration { return v.StableFor }
@@ -5656,19 +5654,19 @@ func (v *Service) GetNotRegisteredBecause() string { return v.NotRegisteredBecau
 func (v *Service) GetWithheld() bool { return v.Withheld }
 
 // GetReplica returns Service.Replica, and is useful for accessing the field via an interface.
-func (v *Service) GetReplica() *muster.Replica { return v.Replica }
+func (v *Service) GetReplica() *model.Replica { return v.Replica }
 
 // GetStatus returns Service.Status, and is useful for accessing the field via an interface.
-func (v *Service) GetStatus() muster.ServiceStatus { return v.Status }
+func (v *Service) GetStatus() model.ServiceStatus { return v.Status }
 
 // GetStatusReason returns Service.StatusReason, and is useful for accessing the field via an interface.
 func (v *Service) GetStatusReason() string { return v.StatusReason }
 
 // GetHealth returns Service.Health, and is useful for accessing the field via an interface.
-func (v *Service) GetHealth() muster.ServiceHealth { return v.Health }
+func (v *Service) GetHealth() model.ServiceHealth { return v.Health }
 
 // GetReportedHealth returns Service.ReportedHealth, and is useful for accessing the field via an interface.
-func (v *Service) GetReportedHealth() muster.ServiceHealth { return v.ReportedHealth }
+func (v *Service) GetReportedHealth() model.ServiceHealth { return v.ReportedHealth }
 
 // GetHealthReason returns Service.HealthReason, and is useful for accessing the field via an interface.
 func (v *Service) GetHealthReason() string { return v.HealthReason }
@@ -5677,7 +5675,7 @@ func (v *Service) GetHealthReason() string { return v.HealthReason }
 func (v *Service) GetUnhealthyBecause() *Evidence { return v.UnhealthyBecause }
 
 // GetDesired returns Service.Desired, and is useful for accessing the field via an interface.
-func (v *Service) GetDesired() muster.DesiredStatus { return v.Desired }
+func (v *Service) GetDesired() model.DesiredStatus { return v.Desired }
 
 // GetGeneration returns Service.Generation, and is useful for accessing the field via an interface.
 func (v *Service) GetGeneration() int64 { return v.Generation }
@@ -5731,7 +5729,7 @@ func (v *Service) UnmarshalJSON(b []byte) error {
 		dst := &v.Checks
 		src := firstPass.Checks
 		*dst = make(
-			[]muster.Check,
+			[]model.Check,
 			len(src))
 		for i, src := range src {
 			dst := &(*dst)[i]
@@ -5763,7 +5761,7 @@ func (v *Service) UnmarshalJSON(b []byte) error {
 		dst := &v.RegisterWhenStable
 		src := firstPass.RegisterWhenStable
 		*dst = make(
-			[]muster.RegistrationSpec,
+			[]model.RegistrationSpec,
 			len(src))
 		for i, src := range src {
 			dst := &(*dst)[i]
@@ -5807,11 +5805,11 @@ func (v *Service) UnmarshalJSON(b []byte) error {
 }
 
 type __premarshalService struct {
-	ID muster.ServiceID `json:"id"`
+	ID model.ServiceID `json:"id"`
 
 	Name string `json:"name"`
 
-	InstanceID muster.InstanceID `json:"instanceId"`
+	InstanceID model.InstanceID `json:"instanceId"`
 
 	Node *ServiceNode `json:"node"`
 
@@ -5835,11 +5833,11 @@ type __premarshalService struct {
 
 	Port int `json:"port"`
 
-	Publish *muster.Published `json:"publish"`
+	Publish *model.Published `json:"publish"`
 
 	Checks []json.RawMessage `json:"checks"`
 
-	CheckResults []muster.CheckResult `json:"checkResults"`
+	CheckResults []model.CheckResult `json:"checkResults"`
 
 	Restart json.RawMessage `json:"restart"`
 
@@ -5857,21 +5855,21 @@ type __premarshalService struct {
 
 	Withheld bool `json:"withheld"`
 
-	Replica *muster.Replica `json:"replica"`
+	Replica *model.Replica `json:"replica"`
 
-	Status muster.ServiceStatus `json:"status"`
+	Status model.ServiceStatus `json:"status"`
 
 	StatusReason string `json:"statusReason"`
 
-	Health muster.ServiceHealth `json:"health"`
+	Health model.ServiceHealth `json:"health"`
 
-	ReportedHealth muster.ServiceHealth `json:"reportedHealth"`
+	ReportedHealth model.ServiceHealth `json:"reportedHealth"`
 
 	HealthReason string `json:"healthReason"`
 
 	UnhealthyBecause *Evidence `json:"unhealthyBecause"`
 
-	Desired muster.DesiredStatus `json:"desired"`
+	Desired model.DesiredStatus `json:"desired"`
 
 	Generation int64 `json:"generation"`
 
@@ -6067,11 +6065,11 @@ func (v *ServiceEdge) GetNode() *Service { return v.Node }
 type ServiceLogsResponse struct {
 	// Streams the standard output and standard error of a service until the service is removed. On the error UNAVAILABLE
 	// its node is disconnected: resume later with `after`.
-	ServiceLogs *muster.LogPiece `json:"serviceLogs"`
+	ServiceLogs *model.LogPiece `json:"serviceLogs"`
 }
 
 // GetServiceLogs returns ServiceLogsResponse.ServiceLogs, and is useful for accessing the field via an interface.
-func (v *ServiceLogsResponse) GetServiceLogs() *muster.LogPiece { return v.ServiceLogs }
+func (v *ServiceLogsResponse) GetServiceLogs() *model.LogPiece { return v.ServiceLogs }
 
 // ServiceNode includes the requested fields of the GraphQL type Node.
 // The GraphQL type's documentation follows.
@@ -6079,18 +6077,18 @@ func (v *ServiceLogsResponse) GetServiceLogs() *muster.LogPiece { return v.Servi
 // A machine with an agent.
 type ServiceNode struct {
 	// The name of the node, chosen by its agent; the hostname by default.
-	ID muster.NodeID `json:"id"`
+	ID model.NodeID `json:"id"`
 	// The unique identity that the server issued to the node; never reused.
-	UID muster.NodeUID `json:"uid"`
+	UID model.NodeUID `json:"uid"`
 	// The IP address at which the server and other nodes reach the node.
 	Addr string `json:"addr"`
 }
 
 // GetID returns ServiceNode.ID, and is useful for accessing the field via an interface.
-func (v *ServiceNode) GetID() muster.NodeID { return v.ID }
+func (v *ServiceNode) GetID() model.NodeID { return v.ID }
 
 // GetUID returns ServiceNode.UID, and is useful for accessing the field via an interface.
-func (v *ServiceNode) GetUID() muster.NodeUID { return v.UID }
+func (v *ServiceNode) GetUID() model.NodeUID { return v.UID }
 
 // GetAddr returns ServiceNode.Addr, and is useful for accessing the field via an interface.
 func (v *ServiceNode) GetAddr() string { return v.Addr }
@@ -6345,9 +6343,9 @@ func (v *TerminateInstanceTerminateInstanceTerminateInstancePayload) GetInstance
 // A machine that joined with a token.
 type TokenUse struct {
 	// The id of its node, or the name of a server.
-	NodeID muster.NodeID `json:"nodeId"`
+	NodeID model.NodeID `json:"nodeId"`
 	// The id of the access key that was issued to it; empty for a server.
-	Key muster.KeyID `json:"key"`
+	Key model.KeyID `json:"key"`
 	// The time at which it joined.
 	At time.Time `json:"at"`
 	// The IP address from which it joined.
@@ -6355,10 +6353,10 @@ type TokenUse struct {
 }
 
 // GetNodeID returns TokenUse.NodeID, and is useful for accessing the field via an interface.
-func (v *TokenUse) GetNodeID() muster.NodeID { return v.NodeID }
+func (v *TokenUse) GetNodeID() model.NodeID { return v.NodeID }
 
 // GetKey returns TokenUse.Key, and is useful for accessing the field via an interface.
-func (v *TokenUse) GetKey() muster.KeyID { return v.Key }
+func (v *TokenUse) GetKey() model.KeyID { return v.Key }
 
 // GetAt returns TokenUse.At, and is useful for accessing the field via an interface.
 func (v *TokenUse) GetAt() time.Time { return v.At }
@@ -6407,11 +6405,11 @@ func (v *VerifyFeedResponse) GetVerifyFeed() *VerifyFeedVerifyFeedVerifyFeedPayl
 // The result of `verifyFeed`.
 type VerifyFeedVerifyFeedVerifyFeedPayload struct {
 	// The differences, one for each subject.
-	Findings []muster.FeedFinding `json:"findings"`
+	Findings []model.FeedFinding `json:"findings"`
 }
 
 // GetFindings returns VerifyFeedVerifyFeedVerifyFeedPayload.Findings, and is useful for accessing the field via an interface.
-func (v *VerifyFeedVerifyFeedVerifyFeedPayload) GetFindings() []muster.FeedFinding { return v.Findings }
+func (v *VerifyFeedVerifyFeedVerifyFeedPayload) GetFindings() []model.FeedFinding { return v.Findings }
 
 // VerifyVolumeBackupResponse is returned by VerifyVolumeBackup on success.
 type VerifyVolumeBackupResponse struct {
@@ -6431,11 +6429,11 @@ func (v *VerifyVolumeBackupResponse) GetVerifyVolumeBackup() *VerifyVolumeBackup
 // The result of `verifyVolumeBackup`.
 type VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload struct {
 	// The job.
-	Job *muster.VolumeJob `json:"-"`
+	Job *model.VolumeJob `json:"-"`
 }
 
 // GetJob returns VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload.Job, and is useful for accessing the field via an interface.
-func (v *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload) GetJob() *muster.VolumeJob {
+func (v *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload) GetJob() *model.VolumeJob {
 	return v.Job
 }
 
@@ -6460,7 +6458,7 @@ func (v *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload) Unmarsha
 		dst := &v.Job
 		src := firstPass.Job
 		if len(src) != 0 && string(src) != "null" {
-			*dst = new(muster.VolumeJob)
+			*dst = new(model.VolumeJob)
 			err = UnmarshalVolumeJob(
 				src, *dst)
 			if err != nil {
@@ -6520,7 +6518,7 @@ type Volume struct {
 	// The random id that is also stored with its data; empty until its node has reported one.
 	ID string `json:"id"`
 	// Whether its node has its data.
-	Status muster.VolumeStatus `json:"status"`
+	Status model.VolumeStatus `json:"status"`
 	// The app that used it first, as `NAME` or `PROJECT/NAME`, which may have been removed since. Empty for none, and for a
 	// key that is limited to some nodes.
 	Owner string `json:"owner"`
@@ -6529,7 +6527,7 @@ type Volume struct {
 	// Its disk usage in bytes at the last measurement; null if there is none.
 	Size *int64 `json:"size"`
 	// Its newest backup; null for none.
-	LastBackup *muster.VolumeBackup `json:"lastBackup"`
+	LastBackup *model.VolumeBackup `json:"lastBackup"`
 }
 
 // GetName returns Volume.Name, and is useful for accessing the field via an interface.
@@ -6548,7 +6546,7 @@ func (v *Volume) GetInstances() []InstanceName { return v.Instances }
 func (v *Volume) GetID() string { return v.ID }
 
 // GetStatus returns Volume.Status, and is useful for accessing the field via an interface.
-func (v *Volume) GetStatus() muster.VolumeStatus { return v.Status }
+func (v *Volume) GetStatus() model.VolumeStatus { return v.Status }
 
 // GetOwner returns Volume.Owner, and is useful for accessing the field via an interface.
 func (v *Volume) GetOwner() string { return v.Owner }
@@ -6560,7 +6558,7 @@ func (v *Volume) GetApps() []string { return v.Apps }
 func (v *Volume) GetSize() *int64 { return v.Size }
 
 // GetLastBackup returns Volume.LastBackup, and is useful for accessing the field via an interface.
-func (v *Volume) GetLastBackup() *muster.VolumeBackup { return v.LastBackup }
+func (v *Volume) GetLastBackup() *model.VolumeBackup { return v.LastBackup }
 
 // VolumeConnection includes the GraphQL fields of VolumeConnection requested by the fragment VolumeConnection.
 // The GraphQL type's documentation follows.
@@ -6604,11 +6602,11 @@ func (v *VolumeEdge) GetNode() *Volume { return v.Node }
 // VolumeJobByIDResponse is returned by VolumeJobByID on success.
 type VolumeJobByIDResponse struct {
 	// Returns a job, or null if there is none.
-	VolumeJob *muster.VolumeJob `json:"-"`
+	VolumeJob *model.VolumeJob `json:"-"`
 }
 
 // GetVolumeJob returns VolumeJobByIDResponse.VolumeJob, and is useful for accessing the field via an interface.
-func (v *VolumeJobByIDResponse) GetVolumeJob() *muster.VolumeJob { return v.VolumeJob }
+func (v *VolumeJobByIDResponse) GetVolumeJob() *model.VolumeJob { return v.VolumeJob }
 
 func (v *VolumeJobByIDResponse) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -6631,7 +6629,7 @@ func (v *VolumeJobByIDResponse) UnmarshalJSON(b []byte) error {
 		dst := &v.VolumeJob
 		src := firstPass.VolumeJob
 		if len(src) != 0 && string(src) != "null" {
-			*dst = new(muster.VolumeJob)
+			*dst = new(model.VolumeJob)
 			err = UnmarshalVolumeJob(
 				src, *dst)
 			if err != nil {
@@ -6678,11 +6676,11 @@ func (v *VolumeJobByIDResponse) __premarshalJSON() (*__premarshalVolumeJobByIDRe
 // VolumeRecordByNameResponse is returned by VolumeRecordByName on success.
 type VolumeRecordByNameResponse struct {
 	// Returns the record of a volume, or null if it belongs to no app and has no backups.
-	VolumeRecord *muster.VolumeRecord `json:"-"`
+	VolumeRecord *model.VolumeRecord `json:"-"`
 }
 
 // GetVolumeRecord returns VolumeRecordByNameResponse.VolumeRecord, and is useful for accessing the field via an interface.
-func (v *VolumeRecordByNameResponse) GetVolumeRecord() *muster.VolumeRecord { return v.VolumeRecord }
+func (v *VolumeRecordByNameResponse) GetVolumeRecord() *model.VolumeRecord { return v.VolumeRecord }
 
 func (v *VolumeRecordByNameResponse) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -6705,7 +6703,7 @@ func (v *VolumeRecordByNameResponse) UnmarshalJSON(b []byte) error {
 		dst := &v.VolumeRecord
 		src := firstPass.VolumeRecord
 		if len(src) != 0 && string(src) != "null" {
-			*dst = new(muster.VolumeRecord)
+			*dst = new(model.VolumeRecord)
 			err = UnmarshalVolumeRecord(
 				src, *dst)
 			if err != nil {
@@ -6772,7 +6770,7 @@ func (v *VolumeState) GetRemoving() bool { return v.Removing }
 // An event of `appChanges`.
 type WatchAppsAppChangesAppChange struct {
 	// The type of the event.
-	Type muster.EventType `json:"type"`
+	Type model.EventType `json:"type"`
 	// The cursor with which to resume after this event; null on PRESENT.
 	Cursor *string `json:"cursor"`
 	// The position in the change log.
@@ -6780,7 +6778,7 @@ type WatchAppsAppChangesAppChange struct {
 	// The time at which the change was committed. It never decreases from one change to the next.
 	At time.Time `json:"at"`
 	// The kind of object that changed; null on SYNCED and PROGRESS.
-	Kind *muster.ChangeKind `json:"kind"`
+	Kind *model.ChangeKind `json:"kind"`
 	// The reason for the change.
 	Reason string `json:"reason"`
 	// The name of the caller or component that made the change.
@@ -6796,7 +6794,7 @@ type WatchAppsAppChangesAppChange struct {
 }
 
 // GetType returns WatchAppsAppChangesAppChange.Type, and is useful for accessing the field via an interface.
-func (v *WatchAppsAppChangesAppChange) GetType() muster.EventType { return v.Type }
+func (v *WatchAppsAppChangesAppChange) GetType() model.EventType { return v.Type }
 
 // GetCursor returns WatchAppsAppChangesAppChange.Cursor, and is useful for accessing the field via an interface.
 func (v *WatchAppsAppChangesAppChange) GetCursor() *string { return v.Cursor }
@@ -6808,7 +6806,7 @@ func (v *WatchAppsAppChangesAppChange) GetRevision() int64 { return v.Revision }
 func (v *WatchAppsAppChangesAppChange) GetAt() time.Time { return v.At }
 
 // GetKind returns WatchAppsAppChangesAppChange.Kind, and is useful for accessing the field via an interface.
-func (v *WatchAppsAppChangesAppChange) GetKind() *muster.ChangeKind { return v.Kind }
+func (v *WatchAppsAppChangesAppChange) GetKind() *model.ChangeKind { return v.Kind }
 
 // GetReason returns WatchAppsAppChangesAppChange.Reason, and is useful for accessing the field via an interface.
 func (v *WatchAppsAppChangesAppChange) GetReason() string { return v.Reason }
@@ -6843,7 +6841,7 @@ func (v *WatchAppsResponse) GetAppChanges() *WatchAppsAppChangesAppChange { retu
 // An event of `healthChanges`.
 type WatchHealthHealthChangesHealthChange struct {
 	// The type of the event.
-	Type muster.EventType `json:"type"`
+	Type model.EventType `json:"type"`
 	// The cursor with which to resume after this event; null on PRESENT.
 	Cursor *string `json:"cursor"`
 	// The position in the change log.
@@ -6851,7 +6849,7 @@ type WatchHealthHealthChangesHealthChange struct {
 	// The time at which the change was committed. It never decreases from one change to the next.
 	At time.Time `json:"at"`
 	// The kind of object that changed; null on SYNCED and PROGRESS.
-	Kind *muster.ChangeKind `json:"kind"`
+	Kind *model.ChangeKind `json:"kind"`
 	// The id of the object: an instance or service id, the uid of a node, or the name of a cluster condition.
 	ObjectId *string `json:"objectId"`
 	// The reason for the change.
@@ -6877,7 +6875,7 @@ type WatchHealthHealthChangesHealthChange struct {
 }
 
 // GetType returns WatchHealthHealthChangesHealthChange.Type, and is useful for accessing the field via an interface.
-func (v *WatchHealthHealthChangesHealthChange) GetType() muster.EventType { return v.Type }
+func (v *WatchHealthHealthChangesHealthChange) GetType() model.EventType { return v.Type }
 
 // GetCursor returns WatchHealthHealthChangesHealthChange.Cursor, and is useful for accessing the field via an interface.
 func (v *WatchHealthHealthChangesHealthChange) GetCursor() *string { return v.Cursor }
@@ -6889,7 +6887,7 @@ func (v *WatchHealthHealthChangesHealthChange) GetRevision() int64 { return v.Re
 func (v *WatchHealthHealthChangesHealthChange) GetAt() time.Time { return v.At }
 
 // GetKind returns WatchHealthHealthChangesHealthChange.Kind, and is useful for accessing the field via an interface.
-func (v *WatchHealthHealthChangesHealthChange) GetKind() *muster.ChangeKind { return v.Kind }
+func (v *WatchHealthHealthChangesHealthChange) GetKind() *model.ChangeKind { return v.Kind }
 
 // GetObjectId returns WatchHealthHealthChangesHealthChange.ObjectId, and is useful for accessing the field via an interface.
 func (v *WatchHealthHealthChangesHealthChange) GetObjectId() *string { return v.ObjectId }
@@ -6941,7 +6939,7 @@ func (v *WatchHealthResponse) GetHealthChanges() *WatchHealthHealthChangesHealth
 // An event of `instanceChanges`.
 type WatchInstancesInstanceChangesInstanceChange struct {
 	// The type of the event.
-	Type muster.EventType `json:"type"`
+	Type model.EventType `json:"type"`
 	// The cursor with which to resume after this event; null on PRESENT.
 	Cursor *string `json:"cursor"`
 	// The position in the change log.
@@ -6949,7 +6947,7 @@ type WatchInstancesInstanceChangesInstanceChange struct {
 	// The time at which the change was committed. It never decreases from one change to the next.
 	At time.Time `json:"at"`
 	// The kind of object that changed; null on SYNCED and PROGRESS.
-	Kind *muster.ChangeKind `json:"kind"`
+	Kind *model.ChangeKind `json:"kind"`
 	// The reason for the change.
 	Reason string `json:"reason"`
 	// The name of the caller or component that made the change.
@@ -6965,7 +6963,7 @@ type WatchInstancesInstanceChangesInstanceChange struct {
 }
 
 // GetType returns WatchInstancesInstanceChangesInstanceChange.Type, and is useful for accessing the field via an interface.
-func (v *WatchInstancesInstanceChangesInstanceChange) GetType() muster.EventType { return v.Type }
+func (v *WatchInstancesInstanceChangesInstanceChange) GetType() model.EventType { return v.Type }
 
 // GetCursor returns WatchInstancesInstanceChangesInstanceChange.Cursor, and is useful for accessing the field via an interface.
 func (v *WatchInstancesInstanceChangesInstanceChange) GetCursor() *string { return v.Cursor }
@@ -6977,7 +6975,7 @@ func (v *WatchInstancesInstanceChangesInstanceChange) GetRevision() int64 { retu
 func (v *WatchInstancesInstanceChangesInstanceChange) GetAt() time.Time { return v.At }
 
 // GetKind returns WatchInstancesInstanceChangesInstanceChange.Kind, and is useful for accessing the field via an interface.
-func (v *WatchInstancesInstanceChangesInstanceChange) GetKind() *muster.ChangeKind { return v.Kind }
+func (v *WatchInstancesInstanceChangesInstanceChange) GetKind() *model.ChangeKind { return v.Kind }
 
 // GetReason returns WatchInstancesInstanceChangesInstanceChange.Reason, and is useful for accessing the field via an interface.
 func (v *WatchInstancesInstanceChangesInstanceChange) GetReason() string { return v.Reason }
@@ -7016,7 +7014,7 @@ func (v *WatchInstancesResponse) GetInstanceChanges() *WatchInstancesInstanceCha
 // An event of `nodeChanges`.
 type WatchNodesNodeChangesNodeChange struct {
 	// The type of the event.
-	Type muster.EventType `json:"type"`
+	Type model.EventType `json:"type"`
 	// The cursor with which to resume after this event; null on PRESENT.
 	Cursor *string `json:"cursor"`
 	// The position in the change log.
@@ -7024,7 +7022,7 @@ type WatchNodesNodeChangesNodeChange struct {
 	// The time at which the change was committed. It never decreases from one change to the next.
 	At time.Time `json:"at"`
 	// The kind of object that changed; null on SYNCED and PROGRESS.
-	Kind *muster.ChangeKind `json:"kind"`
+	Kind *model.ChangeKind `json:"kind"`
 	// The reason for the change.
 	Reason string `json:"reason"`
 	// The name of the caller or component that made the change.
@@ -7040,7 +7038,7 @@ type WatchNodesNodeChangesNodeChange struct {
 }
 
 // GetType returns WatchNodesNodeChangesNodeChange.Type, and is useful for accessing the field via an interface.
-func (v *WatchNodesNodeChangesNodeChange) GetType() muster.EventType { return v.Type }
+func (v *WatchNodesNodeChangesNodeChange) GetType() model.EventType { return v.Type }
 
 // GetCursor returns WatchNodesNodeChangesNodeChange.Cursor, and is useful for accessing the field via an interface.
 func (v *WatchNodesNodeChangesNodeChange) GetCursor() *string { return v.Cursor }
@@ -7052,7 +7050,7 @@ func (v *WatchNodesNodeChangesNodeChange) GetRevision() int64 { return v.Revisio
 func (v *WatchNodesNodeChangesNodeChange) GetAt() time.Time { return v.At }
 
 // GetKind returns WatchNodesNodeChangesNodeChange.Kind, and is useful for accessing the field via an interface.
-func (v *WatchNodesNodeChangesNodeChange) GetKind() *muster.ChangeKind { return v.Kind }
+func (v *WatchNodesNodeChangesNodeChange) GetKind() *model.ChangeKind { return v.Kind }
 
 // GetReason returns WatchNodesNodeChangesNodeChange.Reason, and is useful for accessing the field via an interface.
 func (v *WatchNodesNodeChangesNodeChange) GetReason() string { return v.Reason }
@@ -7087,7 +7085,7 @@ func (v *WatchNodesResponse) GetNodeChanges() *WatchNodesNodeChangesNodeChange {
 // An event of `registrationChanges`.
 type WatchRegistrationsRegistrationChangesRegistrationChange struct {
 	// The type of the event.
-	Type muster.EventType `json:"type"`
+	Type model.EventType `json:"type"`
 	// The cursor with which to resume after this event; null on PRESENT.
 	Cursor *string `json:"cursor"`
 	// The position in the change log.
@@ -7095,7 +7093,7 @@ type WatchRegistrationsRegistrationChangesRegistrationChange struct {
 	// The time at which the change was committed. It never decreases from one change to the next.
 	At time.Time `json:"at"`
 	// The kind of object that changed; null on SYNCED and PROGRESS.
-	Kind *muster.ChangeKind `json:"kind"`
+	Kind *model.ChangeKind `json:"kind"`
 	// The reason for the change, such as why an entry was removed.
 	Reason string `json:"reason"`
 	// The name of the caller or component that made the change.
@@ -7111,7 +7109,7 @@ type WatchRegistrationsRegistrationChangesRegistrationChange struct {
 }
 
 // GetType returns WatchRegistrationsRegistrationChangesRegistrationChange.Type, and is useful for accessing the field via an interface.
-func (v *WatchRegistrationsRegistrationChangesRegistrationChange) GetType() muster.EventType {
+func (v *WatchRegistrationsRegistrationChangesRegistrationChange) GetType() model.EventType {
 	return v.Type
 }
 
@@ -7129,7 +7127,7 @@ func (v *WatchRegistrationsRegistrationChangesRegistrationChange) GetRevision() 
 func (v *WatchRegistrationsRegistrationChangesRegistrationChange) GetAt() time.Time { return v.At }
 
 // GetKind returns WatchRegistrationsRegistrationChangesRegistrationChange.Kind, and is useful for accessing the field via an interface.
-func (v *WatchRegistrationsRegistrationChangesRegistrationChange) GetKind() *muster.ChangeKind {
+func (v *WatchRegistrationsRegistrationChangesRegistrationChange) GetKind() *model.ChangeKind {
 	return v.Kind
 }
 
@@ -7185,7 +7183,7 @@ func (v *WatchServicesResponse) GetServiceChanges() *WatchServicesServiceChanges
 // An event of `serviceChanges`.
 type WatchServicesServiceChangesServiceChange struct {
 	// The type of the event.
-	Type muster.EventType `json:"type"`
+	Type model.EventType `json:"type"`
 	// The cursor with which to resume after this event; null on PRESENT.
 	Cursor *string `json:"cursor"`
 	// The position in the change log.
@@ -7193,7 +7191,7 @@ type WatchServicesServiceChangesServiceChange struct {
 	// The time at which the change was committed. It never decreases from one change to the next.
 	At time.Time `json:"at"`
 	// The kind of object that changed; null on SYNCED and PROGRESS.
-	Kind *muster.ChangeKind `json:"kind"`
+	Kind *model.ChangeKind `json:"kind"`
 	// The reason for the change.
 	Reason string `json:"reason"`
 	// The name of the caller or component that made the change.
@@ -7209,7 +7207,7 @@ type WatchServicesServiceChangesServiceChange struct {
 }
 
 // GetType returns WatchServicesServiceChangesServiceChange.Type, and is useful for accessing the field via an interface.
-func (v *WatchServicesServiceChangesServiceChange) GetType() muster.EventType { return v.Type }
+func (v *WatchServicesServiceChangesServiceChange) GetType() model.EventType { return v.Type }
 
 // GetCursor returns WatchServicesServiceChangesServiceChange.Cursor, and is useful for accessing the field via an interface.
 func (v *WatchServicesServiceChangesServiceChange) GetCursor() *string { return v.Cursor }
@@ -7221,7 +7219,7 @@ func (v *WatchServicesServiceChangesServiceChange) GetRevision() int64 { return 
 func (v *WatchServicesServiceChangesServiceChange) GetAt() time.Time { return v.At }
 
 // GetKind returns WatchServicesServiceChangesServiceChange.Kind, and is useful for accessing the field via an interface.
-func (v *WatchServicesServiceChangesServiceChange) GetKind() *muster.ChangeKind { return v.Kind }
+func (v *WatchServicesServiceChangesServiceChange) GetKind() *model.ChangeKind { return v.Kind }
 
 // GetReason returns WatchServicesServiceChangesServiceChange.Reason, and is useful for accessing the field via an interface.
 func (v *WatchServicesServiceChangesServiceChange) GetReason() string { return v.Reason }
@@ -7282,7 +7280,7 @@ func (v *Why) GetProblemCount() int { return v.ProblemCount }
 func (v *Why) GetProblems() []Explanation { return v.Problems }
 
 // GetKind returns Why.Kind, and is useful for accessing the field via an interface.
-func (v *Why) GetKind() muster.ChangeKind { return v.Explanation.Kind }
+func (v *Why) GetKind() model.ChangeKind { return v.Explanation.Kind }
 
 // GetId returns Why.Id, and is useful for accessing the field via an interface.
 func (v *Why) GetId() string { return v.Explanation.Id }
@@ -7294,7 +7292,7 @@ func (v *Why) GetName() string { return v.Explanation.Name }
 func (v *Why) GetState() string { return v.Explanation.State }
 
 // GetSeverity returns Why.Severity, and is useful for accessing the field via an interface.
-func (v *Why) GetSeverity() muster.Severity { return v.Explanation.Severity }
+func (v *Why) GetSeverity() model.Severity { return v.Explanation.Severity }
 
 // GetStale returns Why.Stale, and is useful for accessing the field via an interface.
 func (v *Why) GetStale() bool { return v.Explanation.Stale }
@@ -7309,7 +7307,7 @@ func (v *Why) GetSummary() string { return v.Explanation.Summary }
 func (v *Why) GetBecause() []string { return v.Explanation.Because }
 
 // GetRemedies returns Why.Remedies, and is useful for accessing the field via an interface.
-func (v *Why) GetRemedies() []muster.Remedy { return v.Explanation.Remedies }
+func (v *Why) GetRemedies() []model.Remedy { return v.Explanation.Remedies }
 
 func (v *Why) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -7344,7 +7342,7 @@ type __premarshalWhy struct {
 
 	Problems []Explanation `json:"problems"`
 
-	Kind muster.ChangeKind `json:"kind"`
+	Kind model.ChangeKind `json:"kind"`
 
 	Id string `json:"id"`
 
@@ -7352,7 +7350,7 @@ type __premarshalWhy struct {
 
 	State string `json:"state"`
 
-	Severity muster.Severity `json:"severity"`
+	Severity model.Severity `json:"severity"`
 
 	Stale bool `json:"stale"`
 
@@ -7362,7 +7360,7 @@ type __premarshalWhy struct {
 
 	Because []string `json:"because"`
 
-	Remedies []muster.Remedy `json:"remedies"`
+	Remedies []model.Remedy `json:"remedies"`
 }
 
 func (v *Why) MarshalJSON() ([]byte, error) {
@@ -7395,11 +7393,11 @@ func (v *Why) __premarshalJSON() (*__premarshalWhy, error) {
 
 // __AcceptVolumeInput is used internally by genqlient
 type __AcceptVolumeInput struct {
-	Input muster.AcceptVolumeInput `json:"input"`
+	Input model.AcceptVolumeInput `json:"input"`
 }
 
 // GetInput returns __AcceptVolumeInput.Input, and is useful for accessing the field via an interface.
-func (v *__AcceptVolumeInput) GetInput() muster.AcceptVolumeInput { return v.Input }
+func (v *__AcceptVolumeInput) GetInput() model.AcceptVolumeInput { return v.Input }
 
 // __AdoptInstanceInput is used internally by genqlient
 type __AdoptInstanceInput struct {
@@ -7423,11 +7421,11 @@ func (v *__AgentRequestsInput) GetIncarnation() int64 { return v.Incarnation }
 
 // __AnswerAgentRequestInput is used internally by genqlient
 type __AnswerAgentRequestInput struct {
-	Input muster.AgentAnswerInput `json:"input"`
+	Input model.AgentAnswerInput `json:"input"`
 }
 
 // GetInput returns __AnswerAgentRequestInput.Input, and is useful for accessing the field via an interface.
-func (v *__AnswerAgentRequestInput) GetInput() muster.AgentAnswerInput { return v.Input }
+func (v *__AnswerAgentRequestInput) GetInput() model.AgentAnswerInput { return v.Input }
 
 // __AppByIDInput is used internally by genqlient
 type __AppByIDInput struct {
@@ -7483,19 +7481,19 @@ func (v *__CordonNodeInput) GetReason() string { return v.Reason }
 
 // __CreateAccessKeyInput is used internally by genqlient
 type __CreateAccessKeyInput struct {
-	Input muster.CreateAccessKeyInput `json:"input"`
+	Input model.CreateAccessKeyInput `json:"input"`
 }
 
 // GetInput returns __CreateAccessKeyInput.Input, and is useful for accessing the field via an interface.
-func (v *__CreateAccessKeyInput) GetInput() muster.CreateAccessKeyInput { return v.Input }
+func (v *__CreateAccessKeyInput) GetInput() model.CreateAccessKeyInput { return v.Input }
 
 // __CreateJoinTokenInput is used internally by genqlient
 type __CreateJoinTokenInput struct {
-	Input muster.CreateJoinTokenInput `json:"-"`
+	Input model.CreateJoinTokenInput `json:"-"`
 }
 
 // GetInput returns __CreateJoinTokenInput.Input, and is useful for accessing the field via an interface.
-func (v *__CreateJoinTokenInput) GetInput() muster.CreateJoinTokenInput { return v.Input }
+func (v *__CreateJoinTokenInput) GetInput() model.CreateJoinTokenInput { return v.Input }
 
 func (v *__CreateJoinTokenInput) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -7631,11 +7629,11 @@ func (v *__CreateSignInInput) __premarshalJSON() (*__premarshal__CreateSignInInp
 
 // __DeployAppInput is used internally by genqlient
 type __DeployAppInput struct {
-	Input muster.DeployAppInput `json:"-"`
+	Input model.DeployAppInput `json:"-"`
 }
 
 // GetInput returns __DeployAppInput.Input, and is useful for accessing the field via an interface.
-func (v *__DeployAppInput) GetInput() muster.DeployAppInput { return v.Input }
+func (v *__DeployAppInput) GetInput() model.DeployAppInput { return v.Input }
 
 func (v *__DeployAppInput) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -7701,11 +7699,11 @@ func (v *__DeployAppInput) __premarshalJSON() (*__premarshal__DeployAppInput, er
 
 // __DeployServiceInput is used internally by genqlient
 type __DeployServiceInput struct {
-	Input muster.DeployServiceInput `json:"-"`
+	Input model.DeployServiceInput `json:"-"`
 }
 
 // GetInput returns __DeployServiceInput.Input, and is useful for accessing the field via an interface.
-func (v *__DeployServiceInput) GetInput() muster.DeployServiceInput { return v.Input }
+func (v *__DeployServiceInput) GetInput() model.DeployServiceInput { return v.Input }
 
 func (v *__DeployServiceInput) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -7771,19 +7769,19 @@ func (v *__DeployServiceInput) __premarshalJSON() (*__premarshal__DeployServiceI
 
 // __DeregisterInput is used internally by genqlient
 type __DeregisterInput struct {
-	Input muster.DeregisterInput `json:"input"`
+	Input model.DeregisterInput `json:"input"`
 }
 
 // GetInput returns __DeregisterInput.Input, and is useful for accessing the field via an interface.
-func (v *__DeregisterInput) GetInput() muster.DeregisterInput { return v.Input }
+func (v *__DeregisterInput) GetInput() model.DeregisterInput { return v.Input }
 
 // __DrainNodeInput is used internally by genqlient
 type __DrainNodeInput struct {
-	Input muster.DrainNodeInput `json:"-"`
+	Input model.DrainNodeInput `json:"-"`
 }
 
 // GetInput returns __DrainNodeInput.Input, and is useful for accessing the field via an interface.
-func (v *__DrainNodeInput) GetInput() muster.DrainNodeInput { return v.Input }
+func (v *__DrainNodeInput) GetInput() model.DrainNodeInput { return v.Input }
 
 func (v *__DrainNodeInput) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -7881,11 +7879,11 @@ func (v *__ForgetNodeInput) GetId() string { return v.Id }
 
 // __HeartbeatInput is used internally by genqlient
 type __HeartbeatInput struct {
-	Input muster.HeartbeatInput `json:"input"`
+	Input model.HeartbeatInput `json:"input"`
 }
 
 // GetInput returns __HeartbeatInput.Input, and is useful for accessing the field via an interface.
-func (v *__HeartbeatInput) GetInput() muster.HeartbeatInput { return v.Input }
+func (v *__HeartbeatInput) GetInput() model.HeartbeatInput { return v.Input }
 
 // __ImageByNameInput is used internally by genqlient
 type __ImageByNameInput struct {
@@ -7933,35 +7931,35 @@ func (v *__InstanceWarningsInput) GetId() string { return v.Id }
 
 // __JoinNodeInput is used internally by genqlient
 type __JoinNodeInput struct {
-	Input muster.JoinNodeInput `json:"input"`
+	Input model.JoinNodeInput `json:"input"`
 }
 
 // GetInput returns __JoinNodeInput.Input, and is useful for accessing the field via an interface.
-func (v *__JoinNodeInput) GetInput() muster.JoinNodeInput { return v.Input }
+func (v *__JoinNodeInput) GetInput() model.JoinNodeInput { return v.Input }
 
 // __LabelInstanceInput is used internally by genqlient
 type __LabelInstanceInput struct {
-	Input muster.LabelInput `json:"input"`
+	Input model.LabelInput `json:"input"`
 }
 
 // GetInput returns __LabelInstanceInput.Input, and is useful for accessing the field via an interface.
-func (v *__LabelInstanceInput) GetInput() muster.LabelInput { return v.Input }
+func (v *__LabelInstanceInput) GetInput() model.LabelInput { return v.Input }
 
 // __LabelNodeInput is used internally by genqlient
 type __LabelNodeInput struct {
-	Input muster.LabelInput `json:"input"`
+	Input model.LabelInput `json:"input"`
 }
 
 // GetInput returns __LabelNodeInput.Input, and is useful for accessing the field via an interface.
-func (v *__LabelNodeInput) GetInput() muster.LabelInput { return v.Input }
+func (v *__LabelNodeInput) GetInput() model.LabelInput { return v.Input }
 
 // __LaunchInstanceInput is used internally by genqlient
 type __LaunchInstanceInput struct {
-	Input muster.LaunchInstanceInput `json:"-"`
+	Input model.LaunchInstanceInput `json:"-"`
 }
 
 // GetInput returns __LaunchInstanceInput.Input, and is useful for accessing the field via an interface.
-func (v *__LaunchInstanceInput) GetInput() muster.LaunchInstanceInput { return v.Input }
+func (v *__LaunchInstanceInput) GetInput() model.LaunchInstanceInput { return v.Input }
 
 func (v *__LaunchInstanceInput) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -8039,13 +8037,13 @@ func (v *__ListAccessKeysInput) GetAfter() *string { return v.After }
 
 // __ListAppsInput is used internally by genqlient
 type __ListAppsInput struct {
-	Filter *muster.AppFilter `json:"filter"`
-	First  *int              `json:"first"`
-	After  *string           `json:"after"`
+	Filter *model.AppFilter `json:"filter"`
+	First  *int             `json:"first"`
+	After  *string          `json:"after"`
 }
 
 // GetFilter returns __ListAppsInput.Filter, and is useful for accessing the field via an interface.
-func (v *__ListAppsInput) GetFilter() *muster.AppFilter { return v.Filter }
+func (v *__ListAppsInput) GetFilter() *model.AppFilter { return v.Filter }
 
 // GetFirst returns __ListAppsInput.First, and is useful for accessing the field via an interface.
 func (v *__ListAppsInput) GetFirst() *int { return v.First }
@@ -8055,13 +8053,13 @@ func (v *__ListAppsInput) GetAfter() *string { return v.After }
 
 // __ListAuditInput is used internally by genqlient
 type __ListAuditInput struct {
-	Filter *muster.AuditFilter `json:"filter,omitempty"`
-	First  *int                `json:"first"`
-	After  *string             `json:"after"`
+	Filter *model.AuditFilter `json:"filter,omitempty"`
+	First  *int               `json:"first"`
+	After  *string            `json:"after"`
 }
 
 // GetFilter returns __ListAuditInput.Filter, and is useful for accessing the field via an interface.
-func (v *__ListAuditInput) GetFilter() *muster.AuditFilter { return v.Filter }
+func (v *__ListAuditInput) GetFilter() *model.AuditFilter { return v.Filter }
 
 // GetFirst returns __ListAuditInput.First, and is useful for accessing the field via an interface.
 func (v *__ListAuditInput) GetFirst() *int { return v.First }
@@ -8099,13 +8097,13 @@ func (v *__ListImagesInput) GetAfter() *string { return v.After }
 
 // __ListInstanceUsagesInput is used internally by genqlient
 type __ListInstanceUsagesInput struct {
-	Filter *muster.InstanceFilter `json:"filter,omitempty"`
-	First  *int                   `json:"first,omitempty"`
-	After  *string                `json:"after,omitempty"`
+	Filter *model.InstanceFilter `json:"filter,omitempty"`
+	First  *int                  `json:"first,omitempty"`
+	After  *string               `json:"after,omitempty"`
 }
 
 // GetFilter returns __ListInstanceUsagesInput.Filter, and is useful for accessing the field via an interface.
-func (v *__ListInstanceUsagesInput) GetFilter() *muster.InstanceFilter { return v.Filter }
+func (v *__ListInstanceUsagesInput) GetFilter() *model.InstanceFilter { return v.Filter }
 
 // GetFirst returns __ListInstanceUsagesInput.First, and is useful for accessing the field via an interface.
 func (v *__ListInstanceUsagesInput) GetFirst() *int { return v.First }
@@ -8115,13 +8113,13 @@ func (v *__ListInstanceUsagesInput) GetAfter() *string { return v.After }
 
 // __ListInstancesInput is used internally by genqlient
 type __ListInstancesInput struct {
-	Filter *muster.InstanceFilter `json:"filter,omitempty"`
-	First  *int                   `json:"first,omitempty"`
-	After  *string                `json:"after,omitempty"`
+	Filter *model.InstanceFilter `json:"filter,omitempty"`
+	First  *int                  `json:"first,omitempty"`
+	After  *string               `json:"after,omitempty"`
 }
 
 // GetFilter returns __ListInstancesInput.Filter, and is useful for accessing the field via an interface.
-func (v *__ListInstancesInput) GetFilter() *muster.InstanceFilter { return v.Filter }
+func (v *__ListInstancesInput) GetFilter() *model.InstanceFilter { return v.Filter }
 
 // GetFirst returns __ListInstancesInput.First, and is useful for accessing the field via an interface.
 func (v *__ListInstancesInput) GetFirst() *int { return v.First }
@@ -8143,13 +8141,13 @@ func (v *__ListNewestChangesInput) GetFirst() int { return v.First }
 
 // __ListNodeUsagesInput is used internally by genqlient
 type __ListNodeUsagesInput struct {
-	Filter *muster.NodeFilter `json:"filter,omitempty"`
-	First  *int               `json:"first,omitempty"`
-	After  *string            `json:"after,omitempty"`
+	Filter *model.NodeFilter `json:"filter,omitempty"`
+	First  *int              `json:"first,omitempty"`
+	After  *string           `json:"after,omitempty"`
 }
 
 // GetFilter returns __ListNodeUsagesInput.Filter, and is useful for accessing the field via an interface.
-func (v *__ListNodeUsagesInput) GetFilter() *muster.NodeFilter { return v.Filter }
+func (v *__ListNodeUsagesInput) GetFilter() *model.NodeFilter { return v.Filter }
 
 // GetFirst returns __ListNodeUsagesInput.First, and is useful for accessing the field via an interface.
 func (v *__ListNodeUsagesInput) GetFirst() *int { return v.First }
@@ -8159,13 +8157,13 @@ func (v *__ListNodeUsagesInput) GetAfter() *string { return v.After }
 
 // __ListNodesInput is used internally by genqlient
 type __ListNodesInput struct {
-	Filter *muster.NodeFilter `json:"filter,omitempty"`
-	First  *int               `json:"first,omitempty"`
-	After  *string            `json:"after,omitempty"`
+	Filter *model.NodeFilter `json:"filter,omitempty"`
+	First  *int              `json:"first,omitempty"`
+	After  *string           `json:"after,omitempty"`
 }
 
 // GetFilter returns __ListNodesInput.Filter, and is useful for accessing the field via an interface.
-func (v *__ListNodesInput) GetFilter() *muster.NodeFilter { return v.Filter }
+func (v *__ListNodesInput) GetFilter() *model.NodeFilter { return v.Filter }
 
 // GetFirst returns __ListNodesInput.First, and is useful for accessing the field via an interface.
 func (v *__ListNodesInput) GetFirst() *int { return v.First }
@@ -8187,13 +8185,13 @@ func (v *__ListRefusalsInput) GetFirst() int { return v.First }
 
 // __ListServicesInput is used internally by genqlient
 type __ListServicesInput struct {
-	Filter *muster.ServiceFilter `json:"filter"`
-	First  *int                  `json:"first"`
-	After  *string               `json:"after"`
+	Filter *model.ServiceFilter `json:"filter"`
+	First  *int                 `json:"first"`
+	After  *string              `json:"after"`
 }
 
 // GetFilter returns __ListServicesInput.Filter, and is useful for accessing the field via an interface.
-func (v *__ListServicesInput) GetFilter() *muster.ServiceFilter { return v.Filter }
+func (v *__ListServicesInput) GetFilter() *model.ServiceFilter { return v.Filter }
 
 // GetFirst returns __ListServicesInput.First, and is useful for accessing the field via an interface.
 func (v *__ListServicesInput) GetFirst() *int { return v.First }
@@ -8243,11 +8241,11 @@ func (v *__ListVolumesInput) GetAfter() *string { return v.After }
 
 // __LoginRegistryInput is used internally by genqlient
 type __LoginRegistryInput struct {
-	Input muster.RegistryLogin `json:"input"`
+	Input model.RegistryLogin `json:"input"`
 }
 
 // GetInput returns __LoginRegistryInput.Input, and is useful for accessing the field via an interface.
-func (v *__LoginRegistryInput) GetInput() muster.RegistryLogin { return v.Input }
+func (v *__LoginRegistryInput) GetInput() model.RegistryLogin { return v.Input }
 
 // __LogoutRegistryInput is used internally by genqlient
 type __LogoutRegistryInput struct {
@@ -8299,11 +8297,11 @@ func (v *__PauseRolloutInput) GetId() string { return v.Id }
 
 // __PlanAppInput is used internally by genqlient
 type __PlanAppInput struct {
-	Input muster.DeployAppInput `json:"-"`
+	Input model.DeployAppInput `json:"-"`
 }
 
 // GetInput returns __PlanAppInput.Input, and is useful for accessing the field via an interface.
-func (v *__PlanAppInput) GetInput() muster.DeployAppInput { return v.Input }
+func (v *__PlanAppInput) GetInput() model.DeployAppInput { return v.Input }
 
 func (v *__PlanAppInput) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -8527,19 +8525,19 @@ func (v *__ReadPeersInput) GetIncarnation() int64 { return v.Incarnation }
 
 // __RecoverAppInput is used internally by genqlient
 type __RecoverAppInput struct {
-	Input muster.RecoverAppInput `json:"input"`
+	Input model.RecoverAppInput `json:"input"`
 }
 
 // GetInput returns __RecoverAppInput.Input, and is useful for accessing the field via an interface.
-func (v *__RecoverAppInput) GetInput() muster.RecoverAppInput { return v.Input }
+func (v *__RecoverAppInput) GetInput() model.RecoverAppInput { return v.Input }
 
 // __RegisterInput is used internally by genqlient
 type __RegisterInput struct {
-	Input muster.RegisterInput `json:"-"`
+	Input model.RegisterInput `json:"-"`
 }
 
 // GetInput returns __RegisterInput.Input, and is useful for accessing the field via an interface.
-func (v *__RegisterInput) GetInput() muster.RegisterInput { return v.Input }
+func (v *__RegisterInput) GetInput() model.RegisterInput { return v.Input }
 
 func (v *__RegisterInput) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -8605,19 +8603,19 @@ func (v *__RegisterInput) __premarshalJSON() (*__premarshal__RegisterInput, erro
 
 // __RegisterNodeInput is used internally by genqlient
 type __RegisterNodeInput struct {
-	Input muster.RegisterNodeInput `json:"input"`
+	Input model.RegisterNodeInput `json:"input"`
 }
 
 // GetInput returns __RegisterNodeInput.Input, and is useful for accessing the field via an interface.
-func (v *__RegisterNodeInput) GetInput() muster.RegisterNodeInput { return v.Input }
+func (v *__RegisterNodeInput) GetInput() model.RegisterNodeInput { return v.Input }
 
 // __RegisterServiceInput is used internally by genqlient
 type __RegisterServiceInput struct {
-	Input muster.RegisterServiceInput `json:"-"`
+	Input model.RegisterServiceInput `json:"-"`
 }
 
 // GetInput returns __RegisterServiceInput.Input, and is useful for accessing the field via an interface.
-func (v *__RegisterServiceInput) GetInput() muster.RegisterServiceInput { return v.Input }
+func (v *__RegisterServiceInput) GetInput() model.RegisterServiceInput { return v.Input }
 
 func (v *__RegisterServiceInput) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
@@ -8751,27 +8749,27 @@ func (v *__RenewCertificateInput) GetCsr() string { return v.Csr }
 
 // __ReportCheckInput is used internally by genqlient
 type __ReportCheckInput struct {
-	Input muster.ReportCheckInput `json:"input"`
+	Input model.ReportCheckInput `json:"input"`
 }
 
 // GetInput returns __ReportCheckInput.Input, and is useful for accessing the field via an interface.
-func (v *__ReportCheckInput) GetInput() muster.ReportCheckInput { return v.Input }
+func (v *__ReportCheckInput) GetInput() model.ReportCheckInput { return v.Input }
 
 // __ReportInstancesInput is used internally by genqlient
 type __ReportInstancesInput struct {
-	Input muster.ReportInstancesInput `json:"input"`
+	Input model.ReportInstancesInput `json:"input"`
 }
 
 // GetInput returns __ReportInstancesInput.Input, and is useful for accessing the field via an interface.
-func (v *__ReportInstancesInput) GetInput() muster.ReportInstancesInput { return v.Input }
+func (v *__ReportInstancesInput) GetInput() model.ReportInstancesInput { return v.Input }
 
 // __RestartAppInput is used internally by genqlient
 type __RestartAppInput struct {
-	Input muster.RestartAppInput `json:"input"`
+	Input model.RestartAppInput `json:"input"`
 }
 
 // GetInput returns __RestartAppInput.Input, and is useful for accessing the field via an interface.
-func (v *__RestartAppInput) GetInput() muster.RestartAppInput { return v.Input }
+func (v *__RestartAppInput) GetInput() model.RestartAppInput { return v.Input }
 
 // __RestartInstanceInput is used internally by genqlient
 type __RestartInstanceInput struct {
@@ -8791,11 +8789,11 @@ func (v *__RestartServiceInput) GetId() string { return v.Id }
 
 // __RestoreVolumeInput is used internally by genqlient
 type __RestoreVolumeInput struct {
-	Input muster.RestoreVolumeInput `json:"input"`
+	Input model.RestoreVolumeInput `json:"input"`
 }
 
 // GetInput returns __RestoreVolumeInput.Input, and is useful for accessing the field via an interface.
-func (v *__RestoreVolumeInput) GetInput() muster.RestoreVolumeInput { return v.Input }
+func (v *__RestoreVolumeInput) GetInput() model.RestoreVolumeInput { return v.Input }
 
 // __ResumeRolloutInput is used internally by genqlient
 type __ResumeRolloutInput struct {
@@ -8839,11 +8837,11 @@ func (v *__RevokeJoinTokenInput) GetId() string { return v.Id }
 
 // __RollbackAppInput is used internally by genqlient
 type __RollbackAppInput struct {
-	Input muster.RollbackAppInput `json:"input"`
+	Input model.RollbackAppInput `json:"input"`
 }
 
 // GetInput returns __RollbackAppInput.Input, and is useful for accessing the field via an interface.
-func (v *__RollbackAppInput) GetInput() muster.RollbackAppInput { return v.Input }
+func (v *__RollbackAppInput) GetInput() model.RollbackAppInput { return v.Input }
 
 // __RotateAccessKeyInput is used internally by genqlient
 type __RotateAccessKeyInput struct {
@@ -8935,19 +8933,19 @@ func (v *__RotateCertificateAuthorityInput) GetPin() *string { return v.Pin }
 
 // __ScaleAppInput is used internally by genqlient
 type __ScaleAppInput struct {
-	Input muster.ScaleAppInput `json:"input"`
+	Input model.ScaleAppInput `json:"input"`
 }
 
 // GetInput returns __ScaleAppInput.Input, and is useful for accessing the field via an interface.
-func (v *__ScaleAppInput) GetInput() muster.ScaleAppInput { return v.Input }
+func (v *__ScaleAppInput) GetInput() model.ScaleAppInput { return v.Input }
 
 // __ScaleAppWithWarningsInput is used internally by genqlient
 type __ScaleAppWithWarningsInput struct {
-	Input muster.ScaleAppInput `json:"input"`
+	Input model.ScaleAppInput `json:"input"`
 }
 
 // GetInput returns __ScaleAppWithWarningsInput.Input, and is useful for accessing the field via an interface.
-func (v *__ScaleAppWithWarningsInput) GetInput() muster.ScaleAppInput { return v.Input }
+func (v *__ScaleAppWithWarningsInput) GetInput() model.ScaleAppInput { return v.Input }
 
 // __ScanVolumeBackupsInput is used internally by genqlient
 type __ScanVolumeBackupsInput struct {
@@ -9180,9 +9178,9 @@ func (v *__VolumeRecordByNameInput) GetName() string { return v.Name }
 
 // __WatchAppsInput is used internally by genqlient
 type __WatchAppsInput struct {
-	Since   *string           `json:"since"`
-	Initial *bool             `json:"initial"`
-	Filter  *muster.AppFilter `json:"filter"`
+	Since   *string          `json:"since"`
+	Initial *bool            `json:"initial"`
+	Filter  *model.AppFilter `json:"filter"`
 }
 
 // GetSince returns __WatchAppsInput.Since, and is useful for accessing the field via an interface.
@@ -9192,13 +9190,13 @@ func (v *__WatchAppsInput) GetSince() *string { return v.Since }
 func (v *__WatchAppsInput) GetInitial() *bool { return v.Initial }
 
 // GetFilter returns __WatchAppsInput.Filter, and is useful for accessing the field via an interface.
-func (v *__WatchAppsInput) GetFilter() *muster.AppFilter { return v.Filter }
+func (v *__WatchAppsInput) GetFilter() *model.AppFilter { return v.Filter }
 
 // __WatchHealthInput is used internally by genqlient
 type __WatchHealthInput struct {
-	Since   *string              `json:"since"`
-	Initial *bool                `json:"initial"`
-	Filter  *muster.HealthFilter `json:"filter"`
+	Since   *string             `json:"since"`
+	Initial *bool               `json:"initial"`
+	Filter  *model.HealthFilter `json:"filter"`
 }
 
 // GetSince returns __WatchHealthInput.Since, and is useful for accessing the field via an interface.
@@ -9208,13 +9206,13 @@ func (v *__WatchHealthInput) GetSince() *string { return v.Since }
 func (v *__WatchHealthInput) GetInitial() *bool { return v.Initial }
 
 // GetFilter returns __WatchHealthInput.Filter, and is useful for accessing the field via an interface.
-func (v *__WatchHealthInput) GetFilter() *muster.HealthFilter { return v.Filter }
+func (v *__WatchHealthInput) GetFilter() *model.HealthFilter { return v.Filter }
 
 // __WatchInstancesInput is used internally by genqlient
 type __WatchInstancesInput struct {
-	Since   *string                `json:"since"`
-	Initial *bool                  `json:"initial"`
-	Filter  *muster.InstanceFilter `json:"filter"`
+	Since   *string               `json:"since"`
+	Initial *bool                 `json:"initial"`
+	Filter  *model.InstanceFilter `json:"filter"`
 }
 
 // GetSince returns __WatchInstancesInput.Since, and is useful for accessing the field via an interface.
@@ -9224,13 +9222,13 @@ func (v *__WatchInstancesInput) GetSince() *string { return v.Since }
 func (v *__WatchInstancesInput) GetInitial() *bool { return v.Initial }
 
 // GetFilter returns __WatchInstancesInput.Filter, and is useful for accessing the field via an interface.
-func (v *__WatchInstancesInput) GetFilter() *muster.InstanceFilter { return v.Filter }
+func (v *__WatchInstancesInput) GetFilter() *model.InstanceFilter { return v.Filter }
 
 // __WatchNodesInput is used internally by genqlient
 type __WatchNodesInput struct {
-	Since   *string            `json:"since"`
-	Initial *bool              `json:"initial"`
-	Filter  *muster.NodeFilter `json:"filter"`
+	Since   *string           `json:"since"`
+	Initial *bool             `json:"initial"`
+	Filter  *model.NodeFilter `json:"filter"`
 }
 
 // GetSince returns __WatchNodesInput.Since, and is useful for accessing the field via an interface.
@@ -9240,13 +9238,13 @@ func (v *__WatchNodesInput) GetSince() *string { return v.Since }
 func (v *__WatchNodesInput) GetInitial() *bool { return v.Initial }
 
 // GetFilter returns __WatchNodesInput.Filter, and is useful for accessing the field via an interface.
-func (v *__WatchNodesInput) GetFilter() *muster.NodeFilter { return v.Filter }
+func (v *__WatchNodesInput) GetFilter() *model.NodeFilter { return v.Filter }
 
 // __WatchRegistrationsInput is used internally by genqlient
 type __WatchRegistrationsInput struct {
-	Since   *string                    `json:"since"`
-	Initial *bool                      `json:"initial"`
-	Filter  *muster.RegistrationFilter `json:"filter"`
+	Since   *string                   `json:"since"`
+	Initial *bool                     `json:"initial"`
+	Filter  *model.RegistrationFilter `json:"filter"`
 }
 
 // GetSince returns __WatchRegistrationsInput.Since, and is useful for accessing the field via an interface.
@@ -9256,13 +9254,13 @@ func (v *__WatchRegistrationsInput) GetSince() *string { return v.Since }
 func (v *__WatchRegistrationsInput) GetInitial() *bool { return v.Initial }
 
 // GetFilter returns __WatchRegistrationsInput.Filter, and is useful for accessing the field via an interface.
-func (v *__WatchRegistrationsInput) GetFilter() *muster.RegistrationFilter { return v.Filter }
+func (v *__WatchRegistrationsInput) GetFilter() *model.RegistrationFilter { return v.Filter }
 
 // __WatchServicesInput is used internally by genqlient
 type __WatchServicesInput struct {
-	Since   *string               `json:"since"`
-	Initial *bool                 `json:"initial"`
-	Filter  *muster.ServiceFilter `json:"filter"`
+	Since   *string              `json:"since"`
+	Initial *bool                `json:"initial"`
+	Filter  *model.ServiceFilter `json:"filter"`
 }
 
 // GetSince returns __WatchServicesInput.Since, and is useful for accessing the field via an interface.
@@ -9272,7 +9270,7 @@ func (v *__WatchServicesInput) GetSince() *string { return v.Since }
 func (v *__WatchServicesInput) GetInitial() *bool { return v.Initial }
 
 // GetFilter returns __WatchServicesInput.Filter, and is useful for accessing the field via an interface.
-func (v *__WatchServicesInput) GetFilter() *muster.ServiceFilter { return v.Filter }
+func (v *__WatchServicesInput) GetFilter() *model.ServiceFilter { return v.Filter }
 
 // The mutation executed by AcceptVolume.
 const AcceptVolume_Operation = `
@@ -9311,7 +9309,7 @@ fragment Volume on Volume {
 func AcceptVolume(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.AcceptVolumeInput,
+	input model.AcceptVolumeInput,
 ) (data_ *AcceptVolumeResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "AcceptVolume",
@@ -9516,7 +9514,7 @@ mutation AnswerAgentRequest ($input: AnswerAgentRequestInput!) {
 func AnswerAgentRequest(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.AgentAnswerInput,
+	input model.AgentAnswerInput,
 ) (data_ *AnswerAgentRequestResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "AnswerAgentRequest",
@@ -10113,7 +10111,7 @@ fragment AccessKey on AccessKey {
 func CreateAccessKey(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.CreateAccessKeyInput,
+	input model.CreateAccessKeyInput,
 ) (data_ *CreateAccessKeyResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "CreateAccessKey",
@@ -10166,7 +10164,7 @@ fragment JoinToken on JoinToken {
 func CreateJoinToken(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.CreateJoinTokenInput,
+	input model.CreateJoinTokenInput,
 ) (data_ *CreateJoinTokenResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "CreateJoinToken",
@@ -10367,7 +10365,7 @@ fragment Release on Release {
 func DeployApp(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.DeployAppInput,
+	input model.DeployAppInput,
 ) (data_ *DeployAppResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "DeployApp",
@@ -10511,7 +10509,7 @@ fragment Evidence on Evidence {
 func DeployService(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.DeployServiceInput,
+	input model.DeployServiceInput,
 ) (data_ *DeployServiceResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "DeployService",
@@ -10566,7 +10564,7 @@ fragment Entry on Registration {
 func Deregister(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.DeregisterInput,
+	input model.DeregisterInput,
 ) (data_ *DeregisterResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "Deregister",
@@ -10670,7 +10668,7 @@ fragment Evidence on Evidence {
 func DrainNode(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.DrainNodeInput,
+	input model.DrainNodeInput,
 ) (data_ *DrainNodeResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "DrainNode",
@@ -10952,7 +10950,7 @@ mutation Heartbeat ($input: HeartbeatInput!) {
 func Heartbeat(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.HeartbeatInput,
+	input model.HeartbeatInput,
 ) (data_ *HeartbeatResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "Heartbeat",
@@ -11262,7 +11260,7 @@ mutation JoinNode ($input: JoinNodeInput!) {
 func JoinNode(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.JoinNodeInput,
+	input model.JoinNodeInput,
 ) (data_ *JoinNodeResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "JoinNode",
@@ -11351,7 +11349,7 @@ fragment Evidence on Evidence {
 func LabelInstance(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.LabelInput,
+	input model.LabelInput,
 ) (data_ *LabelInstanceResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "LabelInstance",
@@ -11455,7 +11453,7 @@ fragment Evidence on Evidence {
 func LabelNode(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.LabelInput,
+	input model.LabelInput,
 ) (data_ *LabelNodeResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "LabelNode",
@@ -11544,7 +11542,7 @@ fragment Evidence on Evidence {
 func LaunchInstance(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.LaunchInstanceInput,
+	input model.LaunchInstanceInput,
 ) (data_ *LaunchInstanceResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "LaunchInstance",
@@ -11688,7 +11686,7 @@ fragment PageInfo on PageInfo {
 func ListApps(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	filter *muster.AppFilter,
+	filter *model.AppFilter,
 	first *int,
 	after *string,
 ) (data_ *ListAppsResponse, err_ error) {
@@ -11754,7 +11752,7 @@ fragment PageInfo on PageInfo {
 func ListAudit(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	filter *muster.AuditFilter,
+	filter *model.AuditFilter,
 	first *int,
 	after *string,
 ) (data_ *ListAuditResponse, err_ error) {
@@ -12067,7 +12065,7 @@ fragment PageInfo on PageInfo {
 func ListInstanceUsages(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	filter *muster.InstanceFilter,
+	filter *model.InstanceFilter,
 	first *int,
 	after *string,
 ) (data_ *ListInstanceUsagesResponse, err_ error) {
@@ -12176,7 +12174,7 @@ fragment Evidence on Evidence {
 func ListInstances(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	filter *muster.InstanceFilter,
+	filter *model.InstanceFilter,
 	first *int,
 	after *string,
 ) (data_ *ListInstancesResponse, err_ error) {
@@ -12357,7 +12355,7 @@ fragment PageInfo on PageInfo {
 func ListNodeUsages(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	filter *muster.NodeFilter,
+	filter *model.NodeFilter,
 	first *int,
 	after *string,
 ) (data_ *ListNodeUsagesResponse, err_ error) {
@@ -12481,7 +12479,7 @@ fragment Evidence on Evidence {
 func ListNodes(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	filter *muster.NodeFilter,
+	filter *model.NodeFilter,
 	first *int,
 	after *string,
 ) (data_ *ListNodesResponse, err_ error) {
@@ -12759,7 +12757,7 @@ fragment Evidence on Evidence {
 func ListServices(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	filter *muster.ServiceFilter,
+	filter *model.ServiceFilter,
 	first *int,
 	after *string,
 ) (data_ *ListServicesResponse, err_ error) {
@@ -13033,7 +13031,7 @@ fragment RegistryLogin on RegistryLogin {
 func LoginRegistry(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.RegistryLogin,
+	input model.RegistryLogin,
 ) (data_ *LoginRegistryResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "LoginRegistry",
@@ -13361,7 +13359,7 @@ query PlanApp ($input: DeployAppInput!) {
 func PlanApp(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.DeployAppInput,
+	input model.DeployAppInput,
 ) (data_ *PlanAppResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "PlanApp",
@@ -14081,7 +14079,7 @@ fragment VolumeJobFields on VolumeJob {
 func RecoverApp(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.RecoverAppInput,
+	input model.RecoverAppInput,
 ) (data_ *RecoverAppResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "RecoverApp",
@@ -14136,7 +14134,7 @@ fragment Entry on Registration {
 func Register(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.RegisterInput,
+	input model.RegisterInput,
 ) (data_ *RegisterResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "Register",
@@ -14242,7 +14240,7 @@ fragment ServerInfo on ServerInfo {
 func RegisterNode(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.RegisterNodeInput,
+	input model.RegisterNodeInput,
 ) (data_ *RegisterNodeResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "RegisterNode",
@@ -14386,7 +14384,7 @@ fragment Evidence on Evidence {
 func RegisterService(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.RegisterServiceInput,
+	input model.RegisterServiceInput,
 ) (data_ *RegisterServiceResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "RegisterService",
@@ -15091,7 +15089,7 @@ fragment Evidence on Evidence {
 func ReportCheck(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.ReportCheckInput,
+	input model.ReportCheckInput,
 ) (data_ *ReportCheckResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "ReportCheck",
@@ -15126,7 +15124,7 @@ mutation ReportInstances ($input: ReportInstancesInput!) {
 func ReportInstances(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.ReportInstancesInput,
+	input model.ReportInstancesInput,
 ) (data_ *ReportInstancesResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "ReportInstances",
@@ -15278,7 +15276,7 @@ fragment Release on Release {
 func RestartApp(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.RestartAppInput,
+	input model.RestartAppInput,
 ) (data_ *RestartAppResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "RestartApp",
@@ -15568,7 +15566,7 @@ fragment VolumeJobFields on VolumeJob {
 func RestoreVolume(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.RestoreVolumeInput,
+	input model.RestoreVolumeInput,
 ) (data_ *RestoreVolumeResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "RestoreVolume",
@@ -16038,7 +16036,7 @@ fragment Release on Release {
 func RollbackApp(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.RollbackAppInput,
+	input model.RollbackAppInput,
 ) (data_ *RollbackAppResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "RollbackApp",
@@ -16199,7 +16197,7 @@ fragment App on App {
 func ScaleApp(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.ScaleAppInput,
+	input model.ScaleAppInput,
 ) (data_ *ScaleAppResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "ScaleApp",
@@ -16272,7 +16270,7 @@ fragment App on App {
 func ScaleAppWithWarnings(
 	ctx_ context.Context,
 	client_ graphql.Client,
-	input muster.ScaleAppInput,
+	input model.ScaleAppInput,
 ) (data_ *ScaleAppWithWarningsResponse, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "ScaleAppWithWarnings",
@@ -17737,7 +17735,7 @@ func WatchApps(
 	client_ graphql.WebSocketClient,
 	since *string,
 	initial *bool,
-	filter *muster.AppFilter,
+	filter *model.AppFilter,
 ) (dataChan_ chan WatchAppsWsResponse, subscriptionID_ string, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "WatchApps",
@@ -18063,7 +18061,7 @@ func WatchHealth(
 	client_ graphql.WebSocketClient,
 	since *string,
 	initial *bool,
-	filter *muster.HealthFilter,
+	filter *model.HealthFilter,
 ) (dataChan_ chan WatchHealthWsResponse, subscriptionID_ string, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "WatchHealth",
@@ -18186,7 +18184,7 @@ func WatchInstances(
 	client_ graphql.WebSocketClient,
 	since *string,
 	initial *bool,
-	filter *muster.InstanceFilter,
+	filter *model.InstanceFilter,
 ) (dataChan_ chan WatchInstancesWsResponse, subscriptionID_ string, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "WatchInstances",
@@ -18324,7 +18322,7 @@ func WatchNodes(
 	client_ graphql.WebSocketClient,
 	since *string,
 	initial *bool,
-	filter *muster.NodeFilter,
+	filter *model.NodeFilter,
 ) (dataChan_ chan WatchNodesWsResponse, subscriptionID_ string, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "WatchNodes",
@@ -18412,7 +18410,7 @@ func WatchRegistrations(
 	client_ graphql.WebSocketClient,
 	since *string,
 	initial *bool,
-	filter *muster.RegistrationFilter,
+	filter *model.RegistrationFilter,
 ) (dataChan_ chan WatchRegistrationsWsResponse, subscriptionID_ string, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "WatchRegistrations",
@@ -18589,7 +18587,7 @@ func WatchServices(
 	client_ graphql.WebSocketClient,
 	since *string,
 	initial *bool,
-	filter *muster.ServiceFilter,
+	filter *model.ServiceFilter,
 ) (dataChan_ chan WatchServicesWsResponse, subscriptionID_ string, err_ error) {
 	req_ := &graphql.Request{
 		OpName: "WatchServices",

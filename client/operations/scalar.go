@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // MarshalDuration writes Go's text, such as "10s".
@@ -27,8 +27,8 @@ func UnmarshalDuration(b []byte, d *time.Duration) error {
 
 // MarshalLaunchInstanceInput leaves out what is empty, so that the schema's
 // defaults hold, and writes the timeout as text.
-func MarshalLaunchInstanceInput(in *muster.LaunchInstanceInput) ([]byte, error) {
-	type plain muster.LaunchInstanceInput
+func MarshalLaunchInstanceInput(in *model.LaunchInstanceInput) ([]byte, error) {
+	type plain model.LaunchInstanceInput
 	out := struct {
 		*plain
 		Image        string `json:"image,omitempty"`
@@ -41,8 +41,8 @@ func MarshalLaunchInstanceInput(in *muster.LaunchInstanceInput) ([]byte, error) 
 }
 
 // MarshalDrainNodeInput writes the deadline as text.
-func MarshalDrainNodeInput(in *muster.DrainNodeInput) ([]byte, error) {
-	type plain muster.DrainNodeInput
+func MarshalDrainNodeInput(in *model.DrainNodeInput) ([]byte, error) {
+	type plain model.DrainNodeInput
 	out := struct {
 		*plain
 		Deadline *string `json:"deadline,omitempty"`
@@ -55,8 +55,8 @@ func MarshalDrainNodeInput(in *muster.DrainNodeInput) ([]byte, error) {
 }
 
 // MarshalCreateJoinTokenInput leaves out what is empty and writes the time to live as text.
-func MarshalCreateJoinTokenInput(in *muster.CreateJoinTokenInput) ([]byte, error) {
-	type plain muster.CreateJoinTokenInput
+func MarshalCreateJoinTokenInput(in *model.CreateJoinTokenInput) ([]byte, error) {
+	type plain model.CreateJoinTokenInput
 	out := struct {
 		*plain
 		TTL *string `json:"ttl,omitempty"`
@@ -69,7 +69,7 @@ func MarshalCreateJoinTokenInput(in *muster.CreateJoinTokenInput) ([]byte, error
 }
 
 // UnmarshalBeat reads the answer to a heartbeat.
-func UnmarshalBeat(b []byte, beat *muster.Beat) error {
+func UnmarshalBeat(b []byte, beat *model.Beat) error {
 	var in struct {
 		NextBeatIn      json.RawMessage `json:"nextBeatIn"`
 		Epoch           string          `json:"epoch"`

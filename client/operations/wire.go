@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // spans are the fields that are a time.Duration in the vocabulary, and text such as
@@ -102,63 +102,63 @@ func unmarshal(b []byte, out any) error {
 }
 
 // UnmarshalAssignments reads what the registry wants of a node.
-func UnmarshalAssignments(b []byte, a *muster.Assignments) error { return unmarshal(b, a) }
+func UnmarshalAssignments(b []byte, a *model.Assignments) error { return unmarshal(b, a) }
 
 // MarshalCheck writes a health check as it came.
-func MarshalCheck(c *muster.Check) ([]byte, error) { return marshal(c) }
+func MarshalCheck(c *model.Check) ([]byte, error) { return marshal(c) }
 
 // UnmarshalCheck reads a health check.
-func UnmarshalCheck(b []byte, c *muster.Check) error { return unmarshal(b, c) }
+func UnmarshalCheck(b []byte, c *model.Check) error { return unmarshal(b, c) }
 
 // MarshalRestartPolicy writes a restart policy as it came.
-func MarshalRestartPolicy(p *muster.RestartPolicy) ([]byte, error) { return marshal(p) }
+func MarshalRestartPolicy(p *model.RestartPolicy) ([]byte, error) { return marshal(p) }
 
 // UnmarshalRestartPolicy reads a restart policy.
-func UnmarshalRestartPolicy(b []byte, p *muster.RestartPolicy) error { return unmarshal(b, p) }
+func UnmarshalRestartPolicy(b []byte, p *model.RestartPolicy) error { return unmarshal(b, p) }
 
 // MarshalRegistrationSpec writes an entry of the discovery feed as it came.
-func MarshalRegistrationSpec(r *muster.RegistrationSpec) ([]byte, error) { return marshal(r) }
+func MarshalRegistrationSpec(r *model.RegistrationSpec) ([]byte, error) { return marshal(r) }
 
 // UnmarshalRegistrationSpec reads an entry of the discovery feed.
-func UnmarshalRegistrationSpec(b []byte, r *muster.RegistrationSpec) error { return unmarshal(b, r) }
+func UnmarshalRegistrationSpec(b []byte, r *model.RegistrationSpec) error { return unmarshal(b, r) }
 
 // MarshalDeployServiceInput writes what to deploy.
-func MarshalDeployServiceInput(in *muster.DeployServiceInput) ([]byte, error) { return marshal(in) }
+func MarshalDeployServiceInput(in *model.DeployServiceInput) ([]byte, error) { return marshal(in) }
 
 // MarshalRegisterServiceInput writes what to announce.
-func MarshalRegisterServiceInput(in *muster.RegisterServiceInput) ([]byte, error) {
+func MarshalRegisterServiceInput(in *model.RegisterServiceInput) ([]byte, error) {
 	return marshal(in)
 }
 
 // MarshalRegisterInput writes an entry to register.
-func MarshalRegisterInput(in *muster.RegisterInput) ([]byte, error) { return marshal(in) }
+func MarshalRegisterInput(in *model.RegisterInput) ([]byte, error) { return marshal(in) }
 
 // MarshalDeployAppInput writes the settings of an app.
-func MarshalDeployAppInput(in *muster.DeployAppInput) ([]byte, error) { return marshal(in) }
+func MarshalDeployAppInput(in *model.DeployAppInput) ([]byte, error) { return marshal(in) }
 
 // MarshalVolumeJob writes a job as it came.
-func MarshalVolumeJob(o *muster.VolumeJob) ([]byte, error) { return marshal(o) }
+func MarshalVolumeJob(o *model.VolumeJob) ([]byte, error) { return marshal(o) }
 
 // UnmarshalVolumeJob reads a job.
-func UnmarshalVolumeJob(b []byte, o *muster.VolumeJob) error { return unmarshal(b, o) }
+func UnmarshalVolumeJob(b []byte, o *model.VolumeJob) error { return unmarshal(b, o) }
 
 // MarshalVolumeRecord writes the record of a volume as it came.
-func MarshalVolumeRecord(o *muster.VolumeRecord) ([]byte, error) { return marshal(o) }
+func MarshalVolumeRecord(o *model.VolumeRecord) ([]byte, error) { return marshal(o) }
 
 // UnmarshalVolumeRecord reads the record of a volume.
-func UnmarshalVolumeRecord(b []byte, o *muster.VolumeRecord) error { return unmarshal(b, o) }
+func UnmarshalVolumeRecord(b []byte, o *model.VolumeRecord) error { return unmarshal(b, o) }
 
 // MarshalBackupPolicy writes a backup policy as it came.
-func MarshalBackupPolicy(o *muster.BackupPolicy) ([]byte, error) { return marshal(o) }
+func MarshalBackupPolicy(o *model.BackupPolicy) ([]byte, error) { return marshal(o) }
 
 // UnmarshalBackupPolicy reads a backup policy.
-func UnmarshalBackupPolicy(b []byte, o *muster.BackupPolicy) error { return unmarshal(b, o) }
+func UnmarshalBackupPolicy(b []byte, o *model.BackupPolicy) error { return unmarshal(b, o) }
 
 // MarshalVerification writes the result of a test restore as it came.
-func MarshalVerification(o *muster.Verification) ([]byte, error) { return marshal(o) }
+func MarshalVerification(o *model.Verification) ([]byte, error) { return marshal(o) }
 
 // UnmarshalVerification reads the result of a test restore.
-func UnmarshalVerification(b []byte, o *muster.Verification) error { return unmarshal(b, o) }
+func UnmarshalVerification(b []byte, o *model.Verification) error { return unmarshal(b, o) }
 
 // Marshal writes any value of package muster with its durations as text, as the API has them.
 func Marshal(value any) ([]byte, error) { return marshal(value) }

@@ -5,13 +5,13 @@ package generated
 import (
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // The result of `acceptVolume`.
 type AcceptVolumePayload struct {
 	// The volume.
-	Volume *muster.Volume `json:"volume,omitempty"`
+	Volume *model.Volume `json:"volume,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -25,7 +25,7 @@ type AdoptInstanceInput struct {
 // The result of `adoptInstance`.
 type AdoptInstancePayload struct {
 	// The instance.
-	Instance *muster.Instance `json:"instance,omitempty"`
+	Instance *model.Instance `json:"instance,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -45,7 +45,7 @@ type BackUpVolumeInput struct {
 // The result of `backUpVolume`.
 type BackUpVolumePayload struct {
 	// The job.
-	Job *muster.VolumeJob `json:"job,omitempty"`
+	Job *model.VolumeJob `json:"job,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -59,7 +59,7 @@ type CancelVolumeJobInput struct {
 // The result of `cancelVolumeJob`.
 type CancelVolumeJobPayload struct {
 	// The job.
-	Job *muster.VolumeJob `json:"job,omitempty"`
+	Job *model.VolumeJob `json:"job,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -75,7 +75,7 @@ type CordonNodeInput struct {
 // The result of `cordonNode`.
 type CordonNodePayload struct {
 	// The node.
-	Node *muster.Node `json:"node,omitempty"`
+	Node *model.Node `json:"node,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -83,7 +83,7 @@ type CordonNodePayload struct {
 // The result of `createAccessKey`.
 type CreateAccessKeyPayload struct {
 	// The access key.
-	AccessKey *muster.AccessKey `json:"accessKey,omitempty"`
+	AccessKey *model.AccessKey `json:"accessKey,omitempty"`
 	// The full key with its secret, shown only once. Null if an earlier request with the same `requestId` created the key:
 	// rotate it to get a new secret.
 	Text *string `json:"text,omitempty"`
@@ -94,7 +94,7 @@ type CreateAccessKeyPayload struct {
 // The result of `createJoinToken`.
 type CreateJoinTokenPayload struct {
 	// The join token.
-	JoinToken *muster.JoinToken `json:"joinToken,omitempty"`
+	JoinToken *model.JoinToken `json:"joinToken,omitempty"`
 	// The full token with its secret, shown only once. If the server has TLS, it also identifies the certificate
 	// authority.
 	Text string `json:"text"`
@@ -121,23 +121,23 @@ type CreateSignInPayload struct {
 // The result of `deployApp`.
 type DeployAppPayload struct {
 	// The app.
-	App *muster.App `json:"app,omitempty"`
+	App *model.App `json:"app,omitempty"`
 	// The release to roll out, which may be the one that runs already.
-	Release *muster.Release `json:"release,omitempty"`
+	Release *model.Release `json:"release,omitempty"`
 	// The changed settings; empty for a repeated request.
-	Changes []*muster.FieldChange `json:"changes"`
+	Changes []*model.FieldChange `json:"changes"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 	// The volume of each path; empty for a repeated request.
-	Volumes []*muster.PlannedVolume `json:"volumes"`
+	Volumes []*model.PlannedVolume `json:"volumes"`
 	// The effects that may be unexpected; empty for a repeated request.
-	Warnings []*muster.Warning `json:"warnings"`
+	Warnings []*model.Warning `json:"warnings"`
 }
 
 // The result of `deployService`.
 type DeployServicePayload struct {
 	// The service.
-	Service *muster.Service `json:"service,omitempty"`
+	Service *model.Service `json:"service,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -145,7 +145,7 @@ type DeployServicePayload struct {
 // The result of `deregister`.
 type DeregisterPayload struct {
 	// The last state of the entry.
-	Registration *muster.Entry `json:"registration,omitempty"`
+	Registration *model.Entry `json:"registration,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -153,7 +153,7 @@ type DeregisterPayload struct {
 // The result of `drainNode`.
 type DrainNodePayload struct {
 	// The node.
-	Node *muster.Node `json:"node,omitempty"`
+	Node *model.Node `json:"node,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -168,7 +168,7 @@ type ForgetNodeInput struct {
 type ForgetNodePayload struct {
 	// The last state of the node; null if the machine had joined but never registered, so that only its access keys
 	// existed.
-	Node *muster.Node `json:"node,omitempty"`
+	Node *model.Node `json:"node,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -176,7 +176,7 @@ type ForgetNodePayload struct {
 // The result of `labelInstance`.
 type LabelInstancePayload struct {
 	// The instance.
-	Instance *muster.Instance `json:"instance,omitempty"`
+	Instance *model.Instance `json:"instance,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -184,7 +184,7 @@ type LabelInstancePayload struct {
 // The result of `labelNode`.
 type LabelNodePayload struct {
 	// The node.
-	Node *muster.Node `json:"node,omitempty"`
+	Node *model.Node `json:"node,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -192,7 +192,7 @@ type LabelNodePayload struct {
 // The result of `launchInstance`.
 type LaunchInstancePayload struct {
 	// The instance.
-	Instance *muster.Instance `json:"instance,omitempty"`
+	Instance *model.Instance `json:"instance,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -200,7 +200,7 @@ type LaunchInstancePayload struct {
 // The result of `loginRegistry`.
 type LoginRegistryPayload struct {
 	// The stored settings.
-	Login *muster.RegistryLogin `json:"login,omitempty"`
+	Login *model.RegistryLogin `json:"login,omitempty"`
 	// The present revision. Logins are not in the change log.
 	Revision int64 `json:"revision"`
 }
@@ -214,7 +214,7 @@ type LogoutRegistryInput struct {
 // The result of `logoutRegistry`.
 type LogoutRegistryPayload struct {
 	// The deleted settings.
-	Login *muster.RegistryLogin `json:"login,omitempty"`
+	Login *model.RegistryLogin `json:"login,omitempty"`
 	// The present revision. Logins are not in the change log.
 	Revision int64 `json:"revision"`
 }
@@ -231,7 +231,7 @@ type PauseRolloutInput struct {
 // The result of `pauseRollout`.
 type PauseRolloutPayload struct {
 	// The app.
-	App *muster.App `json:"app,omitempty"`
+	App *model.App `json:"app,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -239,7 +239,7 @@ type PauseRolloutPayload struct {
 // The result of `pullImage`.
 type PullImagePayload struct {
 	// The progress of the pull.
-	Pull *muster.ImagePull `json:"pull,omitempty"`
+	Pull *model.ImagePull `json:"pull,omitempty"`
 	// The revision at which the image was committed, or the present one while the pull continues.
 	Revision int64 `json:"revision"`
 }
@@ -250,9 +250,9 @@ type Query struct{}
 // The result of `recoverApp`.
 type RecoverAppPayload struct {
 	// The app.
-	App *muster.App `json:"app,omitempty"`
+	App *model.App `json:"app,omitempty"`
 	// The restores for which the replicas wait.
-	Jobs []*muster.VolumeJob `json:"jobs"`
+	Jobs []*model.VolumeJob `json:"jobs"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -260,9 +260,9 @@ type RecoverAppPayload struct {
 // The result of `registerNode`.
 type RegisterNodePayload struct {
 	// The node. The agent must store its uid.
-	Node *muster.Node `json:"node,omitempty"`
+	Node *model.Node `json:"node,omitempty"`
 	// The identity and settings of the server, including the heartbeat interval.
-	Server *muster.ServerInfo `json:"server,omitempty"`
+	Server *model.ServerInfo `json:"server,omitempty"`
 	// The reported machines that belong to terminated instances and have to be removed.
 	Remove []string `json:"remove"`
 	// The revision at which the change was committed.
@@ -272,7 +272,7 @@ type RegisterNodePayload struct {
 // The result of `register`.
 type RegisterPayload struct {
 	// The entry.
-	Registration *muster.Entry `json:"registration,omitempty"`
+	Registration *model.Entry `json:"registration,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -280,7 +280,7 @@ type RegisterPayload struct {
 // The result of `registerService`.
 type RegisterServicePayload struct {
 	// The service.
-	Service *muster.Service `json:"service,omitempty"`
+	Service *model.Service `json:"service,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -294,7 +294,7 @@ type ReleaseBrakeInput struct {
 // The result of `releaseBrake`.
 type ReleaseBrakePayload struct {
 	// The brake.
-	Brake *muster.Condition `json:"brake,omitempty"`
+	Brake *model.Condition `json:"brake,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -308,7 +308,7 @@ type RemoveAppInput struct {
 // The result of `removeApp`.
 type RemoveAppPayload struct {
 	// The app.
-	App *muster.App `json:"app,omitempty"`
+	App *model.App `json:"app,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -322,7 +322,7 @@ type RemoveImageInput struct {
 // The result of `removeImage`.
 type RemoveImagePayload struct {
 	// The last state of the image.
-	Image *muster.Image `json:"image,omitempty"`
+	Image *model.Image `json:"image,omitempty"`
 	// The number of instances of the image that are not terminated. Its archive is retained until there are none.
 	UsedBy int `json:"usedBy"`
 	// The revision at which the change was committed.
@@ -341,7 +341,7 @@ type RemoveNodeInput struct {
 // The result of `removeNode`.
 type RemoveNodePayload struct {
 	// The last state of the node.
-	Node *muster.Node `json:"node,omitempty"`
+	Node *model.Node `json:"node,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -367,7 +367,7 @@ type RemoveServiceInput struct {
 // The result of `removeService`.
 type RemoveServicePayload struct {
 	// The service.
-	Service *muster.Service `json:"service,omitempty"`
+	Service *model.Service `json:"service,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -375,7 +375,7 @@ type RemoveServicePayload struct {
 // The result of `removeVolume`.
 type RemoveVolumePayload struct {
 	// The volume.
-	Volume *muster.Volume `json:"volume,omitempty"`
+	Volume *model.Volume `json:"volume,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -389,7 +389,7 @@ type RenewCertificateInput struct {
 // The result of `reportCheck`.
 type ReportCheckPayload struct {
 	// The service.
-	Service *muster.Service `json:"service,omitempty"`
+	Service *model.Service `json:"service,omitempty"`
 }
 
 // The response to a report.
@@ -403,11 +403,11 @@ type ReportInstancesPayload struct {
 // The result of `restartApp`.
 type RestartAppPayload struct {
 	// The app.
-	App *muster.App `json:"app,omitempty"`
+	App *model.App `json:"app,omitempty"`
 	// The release to roll out, which may be the one that runs already.
-	Release *muster.Release `json:"release,omitempty"`
+	Release *model.Release `json:"release,omitempty"`
 	// The changed settings; empty for a repeated request.
-	Changes []*muster.FieldChange `json:"changes"`
+	Changes []*model.FieldChange `json:"changes"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -421,7 +421,7 @@ type RestartInstanceInput struct {
 // The result of `restartInstance`.
 type RestartInstancePayload struct {
 	// The instance.
-	Instance *muster.Instance `json:"instance,omitempty"`
+	Instance *model.Instance `json:"instance,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -435,7 +435,7 @@ type RestartServiceInput struct {
 // The result of `restartService`.
 type RestartServicePayload struct {
 	// The service.
-	Service *muster.Service `json:"service,omitempty"`
+	Service *model.Service `json:"service,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -443,7 +443,7 @@ type RestartServicePayload struct {
 // The result of `restoreVolume`.
 type RestoreVolumePayload struct {
 	// The job.
-	Job *muster.VolumeJob `json:"job,omitempty"`
+	Job *model.VolumeJob `json:"job,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -457,7 +457,7 @@ type ResumeRolloutInput struct {
 // The result of `resumeRollout`.
 type ResumeRolloutPayload struct {
 	// The app.
-	App *muster.App `json:"app,omitempty"`
+	App *model.App `json:"app,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -485,7 +485,7 @@ type RevokeAccessKeyInput struct {
 // The result of `revokeAccessKey`.
 type RevokeAccessKeyPayload struct {
 	// The access key.
-	AccessKey *muster.AccessKey `json:"accessKey,omitempty"`
+	AccessKey *model.AccessKey `json:"accessKey,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -499,7 +499,7 @@ type RevokeJoinTokenInput struct {
 // The result of `revokeJoinToken`.
 type RevokeJoinTokenPayload struct {
 	// The last state of the join token.
-	JoinToken *muster.JoinToken `json:"joinToken,omitempty"`
+	JoinToken *model.JoinToken `json:"joinToken,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -507,17 +507,17 @@ type RevokeJoinTokenPayload struct {
 // The result of `rollbackApp`.
 type RollbackAppPayload struct {
 	// The app.
-	App *muster.App `json:"app,omitempty"`
+	App *model.App `json:"app,omitempty"`
 	// The release to roll out, which may be the one that runs already.
-	Release *muster.Release `json:"release,omitempty"`
+	Release *model.Release `json:"release,omitempty"`
 	// The changed settings; empty for a repeated request.
-	Changes []*muster.FieldChange `json:"changes"`
+	Changes []*model.FieldChange `json:"changes"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 	// The volume of each path; empty for a repeated request.
-	Volumes []*muster.PlannedVolume `json:"volumes"`
+	Volumes []*model.PlannedVolume `json:"volumes"`
 	// The effects that may be unexpected; empty for a repeated request.
-	Warnings []*muster.Warning `json:"warnings"`
+	Warnings []*model.Warning `json:"warnings"`
 }
 
 // The access key to rotate.
@@ -531,7 +531,7 @@ type RotateAccessKeyInput struct {
 // The result of `rotateAccessKey`.
 type RotateAccessKeyPayload struct {
 	// The access key.
-	AccessKey *muster.AccessKey `json:"accessKey,omitempty"`
+	AccessKey *model.AccessKey `json:"accessKey,omitempty"`
 	// The full key with its new secret, shown only once.
 	Text string `json:"text"`
 	// The revision at which the change was committed.
@@ -548,7 +548,7 @@ type RotateCertificateAuthorityInput struct {
 // The result of `rotateCertificateAuthority`.
 type RotateCertificateAuthorityPayload struct {
 	// All certificate authorities, newest first.
-	CertificateAuthorities []*muster.CertificateAuthority `json:"certificateAuthorities"`
+	CertificateAuthorities []*model.CertificateAuthority `json:"certificateAuthorities"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -556,13 +556,13 @@ type RotateCertificateAuthorityPayload struct {
 // The result of `scaleApp`.
 type ScaleAppPayload struct {
 	// The app.
-	App *muster.App `json:"app,omitempty"`
+	App *model.App `json:"app,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 	// The volume of each path.
-	Volumes []*muster.PlannedVolume `json:"volumes"`
+	Volumes []*model.PlannedVolume `json:"volumes"`
 	// The effects that may be unexpected.
-	Warnings []*muster.Warning `json:"warnings"`
+	Warnings []*model.Warning `json:"warnings"`
 }
 
 // The input of `scanVolumeBackups`.
@@ -574,7 +574,7 @@ type ScanVolumeBackupsInput struct {
 // The result of `scanVolumeBackups`.
 type ScanVolumeBackupsPayload struct {
 	// The job.
-	Job *muster.VolumeJob `json:"job,omitempty"`
+	Job *model.VolumeJob `json:"job,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -590,7 +590,7 @@ type ScheduleVolumeBackupsInput struct {
 // The result of `scheduleVolumeBackups`.
 type ScheduleVolumeBackupsPayload struct {
 	// The record of the volume; null if it has neither a schedule nor backups.
-	Record *muster.VolumeRecord `json:"record,omitempty"`
+	Record *model.VolumeRecord `json:"record,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -620,7 +620,7 @@ type StartAppInput struct {
 // The result of `startApp`.
 type StartAppPayload struct {
 	// The app.
-	App *muster.App `json:"app,omitempty"`
+	App *model.App `json:"app,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -634,7 +634,7 @@ type StartInstanceInput struct {
 // The result of `startInstance`.
 type StartInstancePayload struct {
 	// The instance.
-	Instance *muster.Instance `json:"instance,omitempty"`
+	Instance *model.Instance `json:"instance,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -648,7 +648,7 @@ type StartServiceInput struct {
 // The result of `startService`.
 type StartServicePayload struct {
 	// The service.
-	Service *muster.Service `json:"service,omitempty"`
+	Service *model.Service `json:"service,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -662,7 +662,7 @@ type StopAppInput struct {
 // The result of `stopApp`.
 type StopAppPayload struct {
 	// The app.
-	App *muster.App `json:"app,omitempty"`
+	App *model.App `json:"app,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -676,7 +676,7 @@ type StopInstanceInput struct {
 // The result of `stopInstance`.
 type StopInstancePayload struct {
 	// The instance.
-	Instance *muster.Instance `json:"instance,omitempty"`
+	Instance *model.Instance `json:"instance,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -690,7 +690,7 @@ type StopServiceInput struct {
 // The result of `stopService`.
 type StopServicePayload struct {
 	// The service.
-	Service *muster.Service `json:"service,omitempty"`
+	Service *model.Service `json:"service,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -707,7 +707,7 @@ type TerminateInstanceInput struct {
 // The result of `terminateInstance`.
 type TerminateInstancePayload struct {
 	// The instance.
-	Instance *muster.Instance `json:"instance,omitempty"`
+	Instance *model.Instance `json:"instance,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -721,7 +721,7 @@ type UncordonNodeInput struct {
 // The result of `uncordonNode`.
 type UncordonNodePayload struct {
 	// The node.
-	Node *muster.Node `json:"node,omitempty"`
+	Node *model.Node `json:"node,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -735,7 +735,7 @@ type VerifyFeedInput struct {
 // The result of `verifyFeed`.
 type VerifyFeedPayload struct {
 	// The differences, one for each subject.
-	Findings []*muster.FeedFinding `json:"findings"`
+	Findings []*model.FeedFinding `json:"findings"`
 }
 
 // The input of `verifyVolumeBackup`.
@@ -747,7 +747,7 @@ type VerifyVolumeBackupInput struct {
 // The result of `verifyVolumeBackup`.
 type VerifyVolumeBackupPayload struct {
 	// The job.
-	Job *muster.VolumeJob `json:"job,omitempty"`
+	Job *model.VolumeJob `json:"job,omitempty"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }

@@ -13,8 +13,8 @@ import (
 
 	"github.com/99designs/gqlgen/graphql"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/units"
+	"github.com/muster-cloud/muster/model"
 )
 
 // MarshalTime writes RFC 3339 text in UTC, or null for the zero time.
@@ -41,7 +41,7 @@ func UnmarshalTime(v any) (time.Time, error) {
 // MarshalDuration writes a duration in Go's format, such as "1m30s".
 func MarshalDuration(d time.Duration) graphql.Marshaler { return quoted(d.String()) }
 
-// UnmarshalDuration reads a duration such as "30", "5m" or "1d12h". "never" becomes muster.RegistrationTTLForever,
+// UnmarshalDuration reads a duration such as "30", "5m" or "1d12h". "never" becomes model.RegistrationTTLForever,
 // which is negative and so refused by every field but an entry's TTL.
 func UnmarshalDuration(v any) (time.Duration, error) {
 	s, ok := v.(string)
@@ -49,7 +49,7 @@ func UnmarshalDuration(v any) (time.Duration, error) {
 		return 0, fmt.Errorf("a Duration is text such as \"10s\" or \"1h30m\"")
 	}
 	if units.IsNever(s) {
-		return muster.RegistrationTTLForever, nil
+		return model.RegistrationTTLForever, nil
 	}
 	d, err := units.Duration(s)
 	if err != nil {
@@ -59,22 +59,22 @@ func UnmarshalDuration(v any) (time.Duration, error) {
 }
 
 // MarshalCursor writes a cursor as opaque text.
-func MarshalCursor(c muster.Cursor) graphql.Marshaler { return quoted(c.String()) }
+func MarshalCursor(c model.Cursor) graphql.Marshaler { return quoted(c.String()) }
 
 // UnmarshalCursor reads a cursor that MarshalCursor wrote.
-func UnmarshalCursor(v any) (muster.Cursor, error) {
+func UnmarshalCursor(v any) (model.Cursor, error) {
 	s, ok := v.(string)
 	if !ok {
-		return muster.Cursor{}, fmt.Errorf("a Cursor is opaque text from an earlier response of the server")
+		return model.Cursor{}, fmt.Errorf("a Cursor is opaque text from an earlier response of the server")
 	}
-	return muster.ParseCursor(s)
+	return model.ParseCursor(s)
 }
 
 // MarshalMap writes an object with sorted keys. A nil map becomes an empty object.
-func MarshalMap(m muster.Map) graphql.Marshaler {
+func MarshalMap(m model.Map) graphql.Marshaler {
 	return graphql.WriterFunc(func(w io.Writer) {
 		if m == nil {
-			m = muster.Map{}
+			m = model.Map{}
 		}
 		b, _ := json.Marshal(m) // cannot fail for strings
 		_, _ = w.Write(b)
@@ -82,12 +82,12 @@ func MarshalMap(m muster.Map) graphql.Marshaler {
 }
 
 // UnmarshalMap reads an object with string values.
-func UnmarshalMap(v any) (muster.Map, error) {
+func UnmarshalMap(v any) (model.Map, error) {
 	object, ok := v.(map[string]any)
 	if !ok {
 		return nil, fmt.Errorf("a Map is an object whose values are strings, such as {zone: \"a\"}")
 	}
-	m := make(muster.Map, len(object))
+	m := make(model.Map, len(object))
 	for key, value := range object {
 		s, ok := value.(string)
 		if !ok {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // controlQueue is the capacity of the writer's message queue. When it is full, the reader and the operations block, and
@@ -29,9 +29,9 @@ type conn struct {
 	request *http.Request // nil after connection_init
 	cancel  context.CancelFunc
 
-	principal    muster.Principal // written once, before any operation
-	asCaller     context.Context  // of the connection, with the principal
-	expiry       *time.Timer      // expiry of the principal; nil: never
+	principal    model.Principal // written once, before any operation
+	asCaller     context.Context // of the connection, with the principal
+	expiry       *time.Timer     // expiry of the principal; nil: never
 	acknowledged bool
 	hurried      bool // the reader is in the middle of a large message
 

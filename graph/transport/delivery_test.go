@@ -14,8 +14,8 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 )
 
 // event is what a watcher gets.
@@ -24,7 +24,7 @@ type event struct {
 	Type    string
 	Payload json.RawMessage
 	event   struct {
-		Type     muster.EventType
+		Type     model.EventType
 		Cursor   *string
 		Revision int64
 	}
@@ -62,7 +62,7 @@ func (c *client) watch(id string, variables map[string]any) {
 }
 
 func cursorAt(revision int64) string {
-	return muster.Cursor{Epoch: epoch, Position: muster.Position{Revision: revision, Tag: fmt.Sprintf("%016x", revision)}}.String()
+	return model.Cursor{Epoch: epoch, Position: model.Position{Revision: revision, Tag: fmt.Sprintf("%016x", revision)}}.String()
 }
 
 func TestDelivery_PresentThenSyncedThenLive(t *testing.T) {
@@ -75,10 +75,10 @@ func TestDelivery_PresentThenSyncedThenLive(t *testing.T) {
 		if got := fmt.Sprintf("%s %d", e.event.Type, e.event.Revision); got != want {
 			t.Fatalf("got %s, want %s", got, want)
 		}
-		if (e.event.Cursor == nil) != (e.event.Type == muster.EventPresent) {
+		if (e.event.Cursor == nil) != (e.event.Type == model.EventPresent) {
 			t.Errorf("%s has the cursor %v", e.event.Type, e.event.Cursor)
 		}
-		if e.event.Type == muster.EventSynced {
+		if e.event.Type == model.EventSynced {
 			f.change(2)
 		}
 	}
@@ -96,7 +96,7 @@ func TestDelivery_SharesOneExecution(t *testing.T) {
 		c := f.connect()
 		for j := range each {
 			c.watch(fmt.Sprint(j), map[string]any{"since": cursorAt(int64(i*each + j + 1))})
-			if e := c.event(); e.event.Type != muster.EventSynced || e.event.Revision != 1000 {
+			if e := c.event(); e.event.Type != model.EventSynced || e.event.Revision != 1000 {
 				t.Fatalf("got %+v", e)
 			}
 		}
@@ -149,9 +149,9 @@ func TestDelivery_Compacted(t *testing.T) {
 	f.change(600)
 	c := f.connect()
 	for _, tc := range []struct{ name, since string }{
-		{"another epoch", muster.Cursor{Epoch: "00000000000000bb"}.String()},
+		{"another epoch", model.Cursor{Epoch: "00000000000000bb"}.String()},
 		{"above the head", cursorAt(601)},
-		{"another batch", muster.Cursor{Epoch: epoch, Position: muster.Position{Revision: 500, Tag: "0000000000000001"}}.String()},
+		{"another batch", model.Cursor{Epoch: epoch, Position: model.Position{Revision: 500, Tag: "0000000000000001"}}.String()},
 	} {
 		c.watch(tc.name, map[string]any{"since": tc.since})
 		got := c.expect(fmt.Sprintf(`{"id":%q,"type":"error"`, tc.name))
@@ -164,7 +164,7 @@ func TestDelivery_Compacted(t *testing.T) {
 	}
 	c.watch("live", map[string]any{"initial": false})
 	c.expect(`{"id":"live","type":"next"`)
-	f.hub.Reset("00000000000000cc", muster.Position{}, muster.Position{})
+	f.hub.Reset("00000000000000cc", model.Position{}, model.Position{})
 	if got := c.expect(`{"id":"live","type":"error"`); !strings.Contains(got, `"code":"COMPACTED"`) {
 		t.Error(got)
 	}
@@ -186,12 +186,12 @@ func TestDelivery_ResumesWithoutGapOrDuplicate(t *testing.T) {
 				c.watch("w", map[string]any{"since": since})
 				for range 1 + random.IntN(900) {
 					e := c.event()
-					if e.Type != "next" || e.event.Type == muster.EventChange && e.event.Revision != next {
+					if e.Type != "next" || e.event.Type == model.EventChange && e.event.Revision != next {
 						t.Errorf("seed %d: got %+v instead of %d", seed, e, next)
 						return
 					}
 					since = *e.event.Cursor
-					if e.event.Type == muster.EventChange {
+					if e.event.Type == model.EventChange {
 						next++
 					}
 					if next > total {

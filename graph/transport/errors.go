@@ -14,10 +14,10 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
-// present converts an error for clients. A *muster.Error retains its code, and errors in the document or its arguments
+// present converts an error for clients. A *model.Error retains its code, and errors in the document or its arguments
 // are INVALID. Any other error is logged and becomes INTERNAL with a reference to the log.
 func (h *Handler) present(ctx context.Context, err error) *gqlerror.Error {
 	shown := &gqlerror.Error{}
@@ -25,29 +25,29 @@ func (h *Handler) present(ctx context.Context, err error) *gqlerror.Error {
 	if isGQL {
 		shown.Path, shown.Locations = from.Path, from.Locations
 	}
-	if known, ok := errors.AsType[*muster.Error](err); ok && known.Code != muster.Internal {
+	if known, ok := errors.AsType[*model.Error](err); ok && known.Code != model.Internal {
 		return fill(shown, known)
 	}
 	switch {
 	case isGQL && fromParser(from):
 		shown.Path = nil // the path names a variable, not a field of the response
-		return fill(shown, &muster.Error{Code: muster.Invalid, Message: from.Message, Field: variableOf(from.Path)})
+		return fill(shown, &model.Error{Code: model.Invalid, Message: from.Message, Field: variableOf(from.Path)})
 	case isGQL && inArguments(ctx):
 		return fill(shown,
-			&muster.Error{Code: muster.Invalid, Message: from.Message, Field: argumentOf(ctx, from.Path)})
+			&model.Error{Code: model.Invalid, Message: from.Message, Field: argumentOf(ctx, from.Path)})
 	case errors.Is(err, context.DeadlineExceeded):
-		return fill(shown, muster.Errorf(muster.Unavailable,
+		return fill(shown, model.Errorf(model.Unavailable,
 			"the operation was aborted after %s; a mutation may still have happened: retry it with the same requestId",
 			h.options.OperationTime))
 	case errors.Is(err, context.Canceled):
-		return fill(shown, muster.Errorf(muster.Unavailable,
+		return fill(shown, model.Errorf(model.Unavailable,
 			"the operation was cancelled; a mutation may still have happened: retry it with the same requestId"))
 	}
 	return fill(shown, h.internal(ctx, err))
 }
 
 // internal logs an error and returns the error for the client.
-func (h *Handler) internal(ctx context.Context, err error) *muster.Error {
+func (h *Handler) internal(ctx context.Context, err error) *model.Error {
 	h.count.internal.Add(1)
 	reference := strings.ToLower(rand.Text()[:12])
 	attributes := []slog.Attr{slog.String("reference", reference), slog.Any("err", err)}
@@ -55,14 +55,14 @@ func (h *Handler) internal(ctx context.Context, err error) *muster.Error {
 		attributes = append(attributes, slog.String("operation", graphql.GetOperationContext(ctx).OperationName))
 	}
 	h.options.Logger.LogAttrs(ctx, slog.LevelError, "internal error", attributes...)
-	return &muster.Error{
-		Code:    muster.Internal,
+	return &model.Error{
+		Code:    model.Internal,
 		Message: "internal error: see the server's log for the reference " + reference,
 		Details: map[string]any{"reference": reference},
 	}
 }
 
-func fill(shown *gqlerror.Error, e *muster.Error) *gqlerror.Error {
+func fill(shown *gqlerror.Error, e *model.Error) *gqlerror.Error {
 	shown.Message = e.Message
 	shown.Extensions = make(map[string]any, len(e.Details)+2)
 	for key, value := range e.Details {

@@ -16,9 +16,9 @@ import (
 	"github.com/gorilla/websocket"
 	"go.uber.org/goleak"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/generated"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -50,12 +50,12 @@ func newFixture(t testing.TB, o transport.Options) *fixture {
 	}
 	f := &fixture{t: t, log: &memory{}, release: make(chan struct{})}
 	f.hub = watch.New(f.log, watch.Options{RingSize: 256})
-	f.hub.Reset(epoch, muster.Position{}, muster.Position{})
+	f.hub.Reset(epoch, model.Position{}, model.Position{})
 	f.handler = transport.New(generated.NewExecutableSchema(generated.Config{
 		Resolvers: f,
-		Directives: generated.DirectiveRoot{Auth: func(ctx context.Context, _ any, next graphql.Resolver, requires muster.Access) (any, error) {
-			if !muster.PrincipalOf(ctx).Allows(requires) {
-				return nil, muster.Errorf(muster.Forbidden, "the role %s is needed", requires)
+		Directives: generated.DirectiveRoot{Auth: func(ctx context.Context, _ any, next graphql.Resolver, requires model.Access) (any, error) {
+			if !model.PrincipalOf(ctx).Allows(requires) {
+				return nil, model.Errorf(model.Forbidden, "the role %s is needed", requires)
 			}
 			return next(ctx)
 		}},
@@ -72,28 +72,28 @@ func newFixture(t testing.TB, o transport.Options) *fixture {
 }
 
 // change commits and announces count changes of one node.
-func (f *fixture) change(count int) { f.hub.Publish(f.log.write(muster.KindNode, count)) }
+func (f *fixture) change(count int) { f.hub.Publish(f.log.write(model.KindNode, count)) }
 
 // changeCluster makes changes that nodeChanges does not deliver.
-func (f *fixture) changeCluster(count int) { f.hub.Publish(f.log.write(muster.KindCluster, count)) }
+func (f *fixture) changeCluster(count int) { f.hub.Publish(f.log.write(model.KindCluster, count)) }
 
 // memory is a log in memory.
 type memory struct {
 	mu    sync.Mutex
-	rows  []muster.Change
+	rows  []model.Change
 	floor int64
 }
 
-func (m *memory) write(kind muster.ChangeKind, count int) []*muster.Change {
+func (m *memory) write(kind model.ChangeKind, count int) []*model.Change {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var written []*muster.Change
+	var written []*model.Change
 	for range count {
 		revision := int64(len(m.rows) + 1)
-		c := muster.Change{
+		c := model.Change{
 			Revision: revision, Epoch: epoch, Batch: fmt.Sprintf("%016x", revision), At: time.Unix(revision, 0),
-			Kind: kind, ObjectID: "n1", Status: string(muster.Healthy),
-			Node: &muster.Node{ID: "n1", Status: muster.Healthy, Labels: muster.Map{"zone": "a"}, Revision: revision},
+			Kind: kind, ObjectID: "n1", Status: string(model.Healthy),
+			Node: &model.Node{ID: "n1", Status: model.Healthy, Labels: model.Map{"zone": "a"}, Revision: revision},
 		}
 		if err := c.Encode(); err != nil {
 			panic(err)
@@ -104,10 +104,10 @@ func (m *memory) write(kind muster.ChangeKind, count int) []*muster.Change {
 	return written
 }
 
-func (m *memory) ChangesAfter(_ context.Context, after int64, limit int) ([]*muster.Change, error) {
+func (m *memory) ChangesAfter(_ context.Context, after int64, limit int) ([]*model.Change, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var found []*muster.Change
+	var found []*model.Change
 	for i := max(after, m.floor); i < int64(len(m.rows)) && len(found) < limit; i++ {
 		row := m.rows[i]
 		row.Node = nil
@@ -116,13 +116,13 @@ func (m *memory) ChangesAfter(_ context.Context, after int64, limit int) ([]*mus
 	return found, nil
 }
 
-func (m *memory) PositionAt(_ context.Context, revision int64) (muster.Position, bool, error) {
+func (m *memory) PositionAt(_ context.Context, revision int64) (model.Position, bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if revision <= m.floor || revision > int64(len(m.rows)) {
-		return muster.Position{}, false, nil
+		return model.Position{}, false, nil
 	}
-	return muster.Position{Revision: revision, Tag: m.rows[revision-1].Batch}, true, nil
+	return model.Position{Revision: revision, Tag: m.rows[revision-1].Batch}, true, nil
 }
 
 // The resolvers. What is not set panics when it is asked for, which is a test too.
@@ -147,9 +147,9 @@ type nodes struct {
 	f *fixture
 }
 
-func (nodes) LastSeen(context.Context, *muster.Node) (*time.Time, error) { return nil, nil }
+func (nodes) LastSeen(context.Context, *model.Node) (*time.Time, error) { return nil, nil }
 
-func (nodes) Changes(context.Context, *muster.Node, *int) ([]*muster.Change, error) {
+func (nodes) Changes(context.Context, *model.Node, *int) ([]*model.Change, error) {
 	return nil, errors.New("SELECT secret FROM changes")
 }
 
@@ -158,18 +158,18 @@ type queries struct {
 	f *fixture
 }
 
-func (queries) ServerInfo(context.Context) (*muster.ServerInfo, error) {
-	return &muster.ServerInfo{Version: "1.2.3"}, nil
+func (queries) ServerInfo(context.Context) (*model.ServerInfo, error) {
+	return &model.ServerInfo{Version: "1.2.3"}, nil
 }
 
-func (q queries) Node(ctx context.Context, id string) (*muster.Node, error) {
+func (q queries) Node(ctx context.Context, id string) (*model.Node, error) {
 	switch id {
 	case "boom":
 		return nil, errors.New("SELECT secret FROM nodes: disk I/O error")
 	case "panic":
 		panic("secret")
 	case "gone":
-		return nil, fmt.Errorf("wrapped: %w", muster.Errorf(muster.NotFound, "no node gone; list them with nodes"))
+		return nil, fmt.Errorf("wrapped: %w", model.Errorf(model.NotFound, "no node gone; list them with nodes"))
 	case "slow":
 		select {
 		case <-ctx.Done():
@@ -177,11 +177,11 @@ func (q queries) Node(ctx context.Context, id string) (*muster.Node, error) {
 		case <-q.f.release:
 		}
 	}
-	return &muster.Node{ID: muster.NodeID(id), Status: muster.Healthy}, nil
+	return &model.Node{ID: model.NodeID(id), Status: model.Healthy}, nil
 }
 
-func (queries) Nodes(context.Context, *muster.NodeFilter, *int, *string) (*muster.NodeConnection, error) {
-	return &muster.NodeConnection{PageInfo: &muster.PageInfo{}, Count: func() int { return 0 }}, nil
+func (queries) Nodes(context.Context, *model.NodeFilter, *int, *string) (*model.NodeConnection, error) {
+	return &model.NodeConnection{PageInfo: &model.PageInfo{}, Count: func() int { return 0 }}, nil
 }
 
 type mutations struct {
@@ -189,16 +189,16 @@ type mutations struct {
 	f *fixture
 }
 
-func (mutations) Heartbeat(context.Context, muster.HeartbeatInput) (*muster.Beat, error) {
-	return &muster.Beat{NextBeatIn: 10 * time.Second, Epoch: epoch, DesiredRevision: 7}, nil
+func (mutations) Heartbeat(context.Context, model.HeartbeatInput) (*model.Beat, error) {
+	return &model.Beat{NextBeatIn: 10 * time.Second, Epoch: epoch, DesiredRevision: 7}, nil
 }
 
-func (mutations) ReportInstances(_ context.Context, input muster.ReportInstancesInput) (*generated.ReportInstancesPayload, error) {
+func (mutations) ReportInstances(_ context.Context, input model.ReportInstancesInput) (*generated.ReportInstancesPayload, error) {
 	return &generated.ReportInstancesPayload{Remove: []string{}, Revision: int64(len(input.Instances))}, nil
 }
 
 func (mutations) CordonNode(_ context.Context, input generated.CordonNodeInput) (*generated.CordonNodePayload, error) {
-	return nil, muster.InvalidField("reason", "%q is not one", *input.Reason)
+	return nil, model.InvalidField("reason", "%q is not one", *input.Reason)
 }
 
 type subscriptions struct {
@@ -206,21 +206,21 @@ type subscriptions struct {
 	f *fixture
 }
 
-func (s subscriptions) NodeChanges(ctx context.Context, _ *muster.Cursor, _ *bool, filter *muster.NodeFilter) (<-chan *muster.Event, error) {
+func (s subscriptions) NodeChanges(ctx context.Context, _ *model.Cursor, _ *bool, filter *model.NodeFilter) (<-chan *model.Event, error) {
 	s.f.resolved.Add(1)
 	if filter != nil && filter.Role != nil {
-		return nil, muster.InvalidField("filter.role", "it is not served here")
+		return nil, model.InvalidField("filter.role", "it is not served here")
 	}
 	spec := watch.Spec{
-		Match: func(c *muster.Change) (bool, bool) { return c.Kind == muster.KindNode, false },
-		Snapshot: func() (muster.Position, func() (*muster.Change, bool)) {
+		Match: func(c *model.Change) (bool, bool) { return c.Kind == model.KindNode, false },
+		Snapshot: func() (model.Position, func() (*model.Change, bool)) {
 			at, left := s.f.hub.Head(), 2
-			return at, func() (*muster.Change, bool) {
+			return at, func() (*model.Change, bool) {
 				left--
 				id := fmt.Sprintf("p%d", left)
-				return &muster.Change{
-					Revision: at.Revision, At: time.Unix(1, 0), Kind: muster.KindNode, ObjectID: id,
-					Node: &muster.Node{ID: muster.NodeID(id), Status: muster.Healthy},
+				return &model.Change{
+					Revision: at.Revision, At: time.Unix(1, 0), Kind: model.KindNode, ObjectID: id,
+					Node: &model.Node{ID: model.NodeID(id), Status: model.Healthy},
 				}, left >= 0
 			}
 		},

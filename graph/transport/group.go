@@ -11,7 +11,7 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -28,8 +28,8 @@ type groupKey struct {
 // for one second only.
 type payloadKey struct {
 	group  uint64
-	kind   muster.EventType
-	at     muster.Position // includes the tag, because another history can have the same revisions
+	kind   model.EventType
+	at     model.Position // includes the tag, because another history can have the same revisions
 	second int64
 	object string
 }
@@ -125,7 +125,7 @@ func (g *groups) enterStarted(ctx context.Context, operation *graphql.OperationC
 }
 
 // admitStream counts a subscription, or refuses it because of the limit.
-func (h *Handler) admitStream() *muster.Error {
+func (h *Handler) admitStream() *model.Error {
 	most := h.options.Limits.Streams
 	if h.count.streams.Add(1) > int64(most) {
 		h.count.streams.Add(-1)
@@ -139,7 +139,7 @@ func (g *groups) enter(ctx context.Context, operation *graphql.OperationContext)
 	key := groupKey{
 		document:  operation.Doc,
 		operation: operation.OperationName,
-		scope:     scopeOf(muster.PrincipalOf(ctx)),
+		scope:     scopeOf(model.PrincipalOf(ctx)),
 	}
 	if shared, ok := g.h.documents.get(operation.RawQuery); ok {
 		key.document = shared // two clients may have parsed the same text concurrently
@@ -193,25 +193,25 @@ func (g *groups) forgetLocked(shared *group) {
 }
 
 // scopeOf returns a text that is equal for callers with the same access rights.
-func scopeOf(p muster.Principal) string {
+func scopeOf(p model.Principal) string {
 	b, _ := json.Marshal(p.Scope) // cannot fail for strings
 	return string(p.Role) + string(p.NodeUID) + string(b)
 }
 
 // anyOf returns a principal that represents all callers with the same access rights.
-func anyOf(p muster.Principal) muster.Principal {
-	return muster.Principal{Name: "shared", Role: p.Role, Scope: p.Scope, NodeUID: p.NodeUID}
+func anyOf(p model.Principal) model.Principal {
+	return model.Principal{Name: "shared", Role: p.Role, Scope: p.Scope, NodeUID: p.NodeUID}
 }
 
 type callerKey struct{}
 
 // Caller returns the caller for the audit log. In a shared subscription it is the first subscriber, while
-// muster.PrincipalOf returns a principal that represents all of them. Use it only to report who was refused.
-func Caller(ctx context.Context) muster.Principal {
-	if p, ok := ctx.Value(callerKey{}).(muster.Principal); ok {
+// model.PrincipalOf returns a principal that represents all of them. Use it only to report who was refused.
+func Caller(ctx context.Context) model.Principal {
+	if p, ok := ctx.Value(callerKey{}).(model.Principal); ok {
 		return p
 	}
-	return muster.PrincipalOf(ctx)
+	return model.PrincipalOf(ctx)
 }
 
 // readStart reads the arguments `since` and `initial` of a subscription. Nothing else does: the resolver ignores them.
@@ -228,7 +228,7 @@ func (h *Handler) readStart(operation *graphql.OperationContext) (watch.Request,
 	}
 	if value := arguments["since"]; value != nil {
 		text, _ := value.(string) // ParseCursor refuses the empty text
-		since, err := muster.ParseCursor(text)
+		since, err := model.ParseCursor(text)
 		if err != nil {
 			return request, err
 		}
@@ -254,8 +254,8 @@ func (g *group) start(from context.Context, operation *graphql.OperationContext)
 	ctx, cancel := context.WithCancel(context.Background())
 	g.setCancel(cancel)
 	g.stream = watch.NewStream()
-	ctx = context.WithValue(ctx, callerKey{}, muster.PrincipalOf(from))
-	ctx = muster.WithPrincipal(ctx, anyOf(muster.PrincipalOf(from)))
+	ctx = context.WithValue(ctx, callerKey{}, model.PrincipalOf(from))
+	ctx = model.WithPrincipal(ctx, anyOf(model.PrincipalOf(from)))
 	ctx = watch.WithStream(graphql.StartOperationTrace(ctx), g.stream)
 	respond, ctx := g.h.exec.DispatchOperation(ctx, operation)
 	spec, ok := g.stream.Spec()
@@ -287,10 +287,10 @@ func (g *group) setCancel(cancel context.CancelFunc) {
 // cache.
 func (g *group) payload(item watch.Item, now time.Time) ([]byte, error) {
 	key := payloadKey{group: g.id, kind: item.Type, at: item.Position}
-	if item.Type != muster.EventChange {
+	if item.Type != model.EventChange {
 		key.second = now.Unix()
 	}
-	if item.Type == muster.EventPresent {
+	if item.Type == model.EventPresent {
 		key.object = item.Change.ObjectID
 	}
 	if b, ok := g.h.payloads.get(key); ok {
@@ -319,7 +319,7 @@ func (g *group) payload(item watch.Item, now time.Time) ([]byte, error) {
 
 // execute resolves the subscription for one event. The group is unusable after an error, because the event may remain
 // in the stream.
-func (g *group) execute(e *muster.Event) (b []byte, err error) {
+func (g *group) execute(e *model.Event) (b []byte, err error) {
 	if g.broken {
 		return nil, errGroupEnded
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/vektah/gqlparser/v2/ast"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -155,10 +155,10 @@ func (h *Handler) ready() error {
 }
 
 // refuse counts a refusal and returns an error for a limit.
-func (h *Handler) refuse(limit, format string, args ...any) *muster.Error {
+func (h *Handler) refuse(limit, format string, args ...any) *model.Error {
 	h.count.refused.Add(1)
-	return &muster.Error{
-		Code:    muster.Limit,
+	return &model.Error{
+		Code:    model.Limit,
 		Message: fmt.Sprintf(format, args...),
 		Details: map[string]any{"limit": limit},
 	}

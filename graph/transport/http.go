@@ -15,7 +15,7 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // exchange is an HTTP request and its response.
@@ -24,7 +24,7 @@ type exchange struct {
 	w         http.ResponseWriter
 	r         *http.Request
 	mediaType string
-	caller    muster.Principal
+	caller    model.Principal
 	tried     attempt
 }
 
@@ -39,14 +39,14 @@ func (h *Handler) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	if x.mediaType, ok = negotiate(r.Header.Values("Accept")); !ok {
 		x.mediaType = typeJSON
 		x.refuseStatus(http.StatusNotAcceptable,
-			muster.Errorf(muster.Invalid, "accept %s or %s", typeResponse, typeJSON))
+			model.Errorf(model.Invalid, "accept %s or %s", typeResponse, typeJSON))
 		return
 	}
 	if h.share(w, r) {
 		return
 	}
 	if err := h.ownPage(r); err != nil {
-		x.refuse(muster.Errorf(muster.Forbidden,
+		x.refuse(model.Errorf(model.Forbidden,
 			"this page's origin may not call the server; allow it with --allowed-origins, or configure a proxy to "+
 				"forward the header Host with its port: %w", err))
 		return
@@ -56,13 +56,13 @@ func (h *Handler) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.Header.Get("Sec-WebSocket-Key") != "" { // before authentication: browsers send their key after the upgrade
-		x.refuse(muster.Errorf(muster.Invalid, "the WebSocket handshake arrived without its upgrade; configure the "+
+		x.refuse(model.Errorf(model.Invalid, "the WebSocket handshake arrived without its upgrade; configure the "+
 			"proxy in front of the server to forward the headers Upgrade and Connection with HTTP/1.1"))
 		return
 	}
 	principal, err := h.options.Authenticate(r.Context(), r, nil)
 	if err != nil {
-		if muster.CodeOf(err) == muster.Unauthenticated {
+		if model.CodeOf(err) == model.Unauthenticated {
 			w.Header().Set("WWW-Authenticate", "Bearer")
 		}
 		x.refuseError(err)
@@ -75,7 +75,7 @@ func (h *Handler) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer release()
-	ctx, cancel := context.WithTimeout(muster.WithPrincipal(r.Context(), principal), h.options.OperationTime)
+	ctx, cancel := context.WithTimeout(model.WithPrincipal(r.Context(), principal), h.options.OperationTime)
 	defer cancel()
 	x.execute(graphql.StartOperationTrace(x.tried.in(ctx)), params, size)
 }
@@ -85,14 +85,14 @@ func (x *exchange) read() (params graphql.RawParams, size int, release func(), o
 	if x.r.Method == http.MethodGet {
 		params, err := queryParams(x.r.URL.RawQuery)
 		if err != nil {
-			x.refuse(muster.Errorf(muster.Invalid, "%w", err))
+			x.refuse(model.Errorf(model.Invalid, "%w", err))
 			return params, 0, nil, false
 		}
 		return x.complete(params, len(x.r.URL.RawQuery), func() {})
 	}
 	if !isJSON(x.r.Header.Get("Content-Type")) {
 		x.refuseStatus(http.StatusUnsupportedMediaType,
-			muster.Errorf(muster.Invalid, "send the request as application/json in UTF-8"))
+			model.Errorf(model.Invalid, "send the request as application/json in UTF-8"))
 		return params, 0, nil, false
 	}
 	if most := x.h.options.Limits.AgentBody; x.r.ContentLength > most {
@@ -111,7 +111,7 @@ func (x *exchange) read() (params graphql.RawParams, size int, release func(), o
 	}
 	if params, err = parseParams(b.bytes); err != nil {
 		b.release()
-		x.refuse(muster.Errorf(muster.Invalid, "the body is not one GraphQL request; send a JSON object such as {\"query\": \"{ serverInfo { version } }\"}"))
+		x.refuse(model.Errorf(model.Invalid, "the body is not one GraphQL request; send a JSON object such as {\"query\": \"{ serverInfo { version } }\"}"))
 		return params, 0, nil, false
 	}
 	return x.complete(params, len(b.bytes), b.release)
@@ -141,10 +141,10 @@ func (x *exchange) complete(params graphql.RawParams, size int, release func()) 
 func (x *exchange) refuseNoQuery(params graphql.RawParams) {
 	if params.Extensions["persistedQuery"] != nil {
 		x.reject(x.h.failure(x.r.Context(),
-			&muster.Error{Code: muster.Invalid, Field: "query", Message: "PersistedQueryNotSupported"}))
+			&model.Error{Code: model.Invalid, Field: "query", Message: "PersistedQueryNotSupported"}))
 		return
 	}
-	x.refuse(muster.InvalidField("query", "it is missing; set it to the text of the GraphQL document"))
+	x.refuse(model.InvalidField("query", "it is missing; set it to the text of the GraphQL document"))
 }
 
 func queryParams(raw string) (graphql.RawParams, error) {
@@ -185,7 +185,7 @@ func (x *exchange) execute(ctx context.Context, params graphql.RawParams, size i
 		return
 	case kind == ast.Subscription:
 		x.reject(x.h.failure(ctx,
-			muster.Errorf(muster.Invalid, "a subscription needs WebSocket with the subprotocol %s", subprotocol)))
+			model.Errorf(model.Invalid, "a subscription needs WebSocket with the subprotocol %s", subprotocol)))
 		return
 	}
 	x.h.learn(x.tried.key, operation)
@@ -211,7 +211,7 @@ func (x *exchange) reject(errs gqlerror.List) {
 
 func (x *exchange) refuseError(err error) {
 	shown := x.h.present(x.r.Context(), err)
-	code, _ := shown.Extensions["code"].(muster.Code)
+	code, _ := shown.Extensions["code"].(model.Code)
 	x.write(code.HTTPStatus(), encodeErrors(gqlerror.List{shown}))
 }
 
@@ -229,13 +229,13 @@ func (x *exchange) refuseUnread(err error) {
 		x.refuseBody()
 	case errors.Is(err, errBusy):
 		x.w.Header().Set("Retry-After", "5")
-		x.refuse(muster.Errorf(muster.Unavailable,
+		x.refuse(model.Errorf(model.Unavailable,
 			"too many large requests at once; this one was not processed: retry in a moment"))
 	case timedOut(err):
 		x.refuseStatus(http.StatusRequestTimeout,
-			muster.Errorf(muster.Invalid, "the body was received too slowly; send it without pauses"))
+			model.Errorf(model.Invalid, "the body was received too slowly; send it without pauses"))
 	default:
-		x.refuse(muster.Errorf(muster.Invalid, "the body could not be read: %w", err))
+		x.refuse(model.Errorf(model.Invalid, "the body could not be read: %w", err))
 	}
 }
 
@@ -248,14 +248,14 @@ func (x *exchange) refuseBody() {
 
 func (x *exchange) refuseMethod(allow, format string, args ...any) {
 	x.w.Header().Set("Allow", allow)
-	x.refuseStatus(http.StatusMethodNotAllowed, muster.Errorf(muster.Invalid, format, args...))
+	x.refuseStatus(http.StatusMethodNotAllowed, model.Errorf(model.Invalid, format, args...))
 }
 
 // refuse responds with an error and the HTTP status of its code.
-func (x *exchange) refuse(e *muster.Error) { x.refuseStatus(e.Code.HTTPStatus(), e) }
+func (x *exchange) refuse(e *model.Error) { x.refuseStatus(e.Code.HTTPStatus(), e) }
 
 // refuseStatus is refuse with a more precise status than that of the code.
-func (x *exchange) refuseStatus(status int, e *muster.Error) {
+func (x *exchange) refuseStatus(status int, e *model.Error) {
 	x.write(status, encodeErrors(gqlerror.List{fill(&gqlerror.Error{}, e)}))
 }
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -102,7 +102,7 @@ func TestHTTP_Exchanges(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			f := newFixture(t, transport.Options{
 				Origins: []string{"https://console.example"},
-				Authenticate: func(ctx context.Context, r *http.Request, _ map[string]any) (muster.Principal, error) {
+				Authenticate: func(ctx context.Context, r *http.Request, _ map[string]any) (model.Principal, error) {
 					return authenticate(ctx, r, map[string]any{"key": r.Header.Get("Authorization")})
 				},
 			})

@@ -8,12 +8,12 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // execute executes a query or mutation, or starts a subscription.
 func (c *conn) execute(ctx context.Context, op *operation, params graphql.RawParams, size int, tried attempt) {
-	ctx = graphql.StartOperationTrace(muster.WithPrincipal(tried.in(ctx), c.principal))
+	ctx = graphql.StartOperationTrace(model.WithPrincipal(tried.in(ctx), c.principal))
 	defer func() {
 		if v := recover(); v != nil {
 			c.fail(ctx, op, c.h.failure(ctx, recovered(ctx, v)))

@@ -8,7 +8,7 @@ import (
 
 	"github.com/99designs/gqlgen/graphql"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Options are the settings of a Handler. The zero value works.
@@ -16,10 +16,10 @@ type Options struct {
 	Logger *slog.Logger // default: no logging
 
 	// Authenticate returns the caller of an HTTP request (init is nil), or of a WebSocket with the payload of
-	// connection_init. An error refuses the caller. Default: every caller is muster.Local.
-	Authenticate func(ctx context.Context, r *http.Request, init map[string]any) (muster.Principal, error)
+	// connection_init. An error refuses the caller. Default: every caller is model.Local.
+	Authenticate func(ctx context.Context, r *http.Request, init map[string]any) (model.Principal, error)
 	// Admitted reports whether the access key of a connected caller is still valid, for Expel. Default: always.
-	Admitted func(muster.Principal) bool
+	Admitted func(model.Principal) bool
 	// Origins are web origins in addition to the server's own that may call it, such as "https://console.example".
 	Origins []string
 
@@ -77,12 +77,12 @@ func (o Options) withDefaults() Options {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	if o.Authenticate == nil {
-		o.Authenticate = func(context.Context, *http.Request, map[string]any) (muster.Principal, error) {
-			return muster.Local(), nil
+		o.Authenticate = func(context.Context, *http.Request, map[string]any) (model.Principal, error) {
+			return model.Local(), nil
 		}
 	}
 	if o.Admitted == nil {
-		o.Admitted = func(muster.Principal) bool { return true }
+		o.Admitted = func(model.Principal) bool { return true }
 	}
 	orElse(&o.OperationTime, 30*time.Second)
 	orElse(&o.BodyTime, 10*time.Second)

@@ -9,7 +9,7 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // plan has the properties of an operation that are computed once.
@@ -37,7 +37,7 @@ func (g *guard) MutateOperationContext(_ context.Context, operation *graphql.Ope
 		return g.over("complexity", g.limits.Complexity)
 	}
 	if p.conditional {
-		return gqlerror.Wrap(muster.Errorf(muster.Invalid,
+		return gqlerror.Wrap(model.Errorf(model.Invalid,
 			"the field %s of a subscription cannot have directives; remove them", p.root.Name))
 	}
 	return nil
@@ -131,9 +131,9 @@ func (c *coster) first(f *ast.Field) int {
 	}
 	n, ok := asInt(value)
 	if !ok {
-		n = muster.DefaultPage
+		n = model.DefaultPage
 	}
-	return int(max(1, min(n, muster.MaxPage)))
+	return int(max(1, min(n, model.MaxPage)))
 }
 
 func asInt(v any) (int64, bool) {

@@ -9,26 +9,26 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 )
 
 // InstanceLogs is a subscription whose resolver makes the events itself; the id says how.
-func (s subscriptions) InstanceLogs(ctx context.Context, id string, _ *string, _ *int, _ *bool) (<-chan *muster.LogPiece, error) {
+func (s subscriptions) InstanceLogs(ctx context.Context, id string, _ *string, _ *int, _ *bool) (<-chan *model.LogPiece, error) {
 	s.f.resolved.Add(1)
 	kind, number, _ := strings.Cut(id, " ")
 	switch kind {
 	case "refused":
-		return nil, muster.InvalidField("id", "it is not served here")
+		return nil, model.InvalidField("id", "it is not served here")
 	case "panics":
 		panic("secret")
 	case "plain": // a channel that knows nothing of Produce
-		events := make(chan *muster.LogPiece, 1)
-		events <- &muster.LogPiece{Text: "1"}
+		events := make(chan *model.LogPiece, 1)
+		events <- &model.LogPiece{Text: "1"}
 		close(events)
 		return events, nil
 	}
-	return transport.Produce(ctx, func(ctx context.Context, yield func(*muster.LogPiece) error) error {
+	return transport.Produce(ctx, func(ctx context.Context, yield func(*model.LogPiece) error) error {
 		s.f.producing.Add(1)
 		defer s.f.producing.Add(-1)
 		text := ""
@@ -39,14 +39,14 @@ func (s subscriptions) InstanceLogs(ctx context.Context, id string, _ *string, _
 			if fmt.Sprint(n) > number && number != "" {
 				break
 			}
-			if err := yield(&muster.LogPiece{Offset: n, Text: text}); err != nil {
+			if err := yield(&model.LogPiece{Offset: n, Text: text}); err != nil {
 				return err
 			}
 			s.f.produced.Add(1)
 		}
 		switch kind {
 		case "fails":
-			return muster.Errorf(muster.Unavailable, "the node is away")
+			return model.Errorf(model.Unavailable, "the node is away")
 		case "breaks":
 			return errors.New("SELECT secret")
 		case "shatters":

@@ -9,7 +9,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Close codes of graphql-transport-ws and RFC 6455.
@@ -159,7 +159,7 @@ func (c *conn) initialise(ctx context.Context, payload json.RawMessage) bool {
 	if err != nil {
 		shown := c.h.present(ctx, err)
 		code := closeForbidden
-		if shown.Extensions["code"] == muster.Unavailable || shown.Extensions["code"] == muster.Internal {
+		if shown.Extensions["code"] == model.Unavailable || shown.Extensions["code"] == model.Internal {
 			code = closeTryAgain
 		}
 		c.close(code, shown.Message)
@@ -176,7 +176,7 @@ func (c *conn) initialise(ctx context.Context, payload json.RawMessage) bool {
 	if !principal.Expires.IsZero() {
 		c.expiry = time.AfterFunc(time.Until(principal.Expires), func() { c.close(closeForbidden, keyExpired) })
 	}
-	c.asCaller = muster.WithPrincipal(ctx, principal)
+	c.asCaller = model.WithPrincipal(ctx, principal)
 	c.ws.SetReadLimit(c.h.options.Limits.AgentBody)
 	open := c.tell(ctx, acknowledgement())
 	c.informed.Store(true)

@@ -8,7 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Shortcut answers one operation without gqlgen, with the same bytes. See decision 0054.
@@ -118,7 +118,7 @@ func (s *scratch) keep(response []byte) {
 }
 
 // shortcut answers an HTTP request by a shortcut, if it has one.
-func (x *exchange) shortcut(p muster.Principal, body []byte) (a attempt, answered bool) {
+func (x *exchange) shortcut(p model.Principal, body []byte) (a attempt, answered bool) {
 	s := x.h.scratches.Get().(*scratch)
 	defer x.h.scratches.Put(s)
 	request := &s.message.Payload
@@ -131,7 +131,7 @@ func (x *exchange) shortcut(p muster.Principal, body []byte) (a attempt, answere
 		return a, false
 	}
 	var response []byte
-	response, a.err = x.h.take(muster.WithPrincipal(x.r.Context(), p), shortcut, request.Variables, s.response)
+	response, a.err = x.h.take(model.WithPrincipal(x.r.Context(), p), shortcut, request.Variables, s.response)
 	if s.keep(response); response != nil {
 		x.write(http.StatusOK, response)
 	}
@@ -184,7 +184,7 @@ func isPlainID(id string) bool {
 
 // await runs a shortcut that waits. If it gives no answer, gqlgen executes the message.
 func (c *conn) await(ctx context.Context, op *operation, s *Shortcut, variables, sent []byte) {
-	response, err := c.h.take(muster.WithPrincipal(ctx, c.principal), s, variables, nil)
+	response, err := c.h.take(model.WithPrincipal(ctx, c.principal), s, variables, nil)
 	if response != nil {
 		c.finish(ctx, op, response)
 		return

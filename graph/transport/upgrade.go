@@ -10,7 +10,7 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/vektah/gqlparser/v2/gqlerror"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // subprotocol is the only supported WebSocket subprotocol.
@@ -30,9 +30,9 @@ func (h *Handler) newUpgrader() *websocket.Upgrader {
 		Subprotocols:    []string{subprotocol},
 		CheckOrigin:     h.SameOrigin,
 		Error: func(w http.ResponseWriter, r *http.Request, status int, reason error) {
-			e := muster.Errorf(muster.Invalid, "%w", reason)
+			e := model.Errorf(model.Invalid, "%w", reason)
 			if status == http.StatusForbidden {
-				e = muster.Errorf(muster.Forbidden,
+				e = model.Errorf(model.Forbidden,
 					"this page's origin may not connect to the server; allow it in the server's settings, "+
 						"or configure a proxy to forward the header Host with its port")
 			}
@@ -74,12 +74,12 @@ func (h *Handler) upgrade(w http.ResponseWriter, r *http.Request) {
 }
 
 // admit reserves a slot for a connection. dismiss releases it.
-func (h *Handler) admit() *muster.Error {
+func (h *Handler) admit() *model.Error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch most := h.options.Limits.Connections; {
 	case h.closing:
-		return muster.Errorf(muster.Unavailable, "the server is shutting down; retry in a moment")
+		return model.Errorf(model.Unavailable, "the server is shutting down; retry in a moment")
 	case h.open >= most:
 		return h.refuse("connections", "the limit of %d connections is reached; close some or retry later", most)
 	}
@@ -112,7 +112,7 @@ func (h *Handler) dismiss(c *conn) {
 	h.running.Done()
 }
 
-func (h *Handler) deregisterLocked(p muster.Principal) {
+func (h *Handler) deregisterLocked(p model.Principal) {
 	h.principals[p.Identity()]--
 	if h.principals[p.Identity()] == 0 {
 		delete(h.principals, p.Identity())
@@ -120,7 +120,7 @@ func (h *Handler) deregisterLocked(p muster.Principal) {
 }
 
 // register assigns the principal to a connection. It returns false if the principal has too many connections.
-func (h *Handler) register(c *conn, p muster.Principal) bool {
+func (h *Handler) register(c *conn, p model.Principal) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.principals[p.Identity()] >= h.options.Limits.ConnectionsPerPrincipal {
@@ -148,7 +148,7 @@ func (h *Handler) Expel() {
 	}
 }
 
-func refuseUpgrade(w http.ResponseWriter, r *http.Request, status int, e *muster.Error) {
+func refuseUpgrade(w http.ResponseWriter, r *http.Request, status int, e *model.Error) {
 	x := &exchange{w: w, r: r, mediaType: typeJSON}
 	x.write(status, encodeErrors(gqlerror.List{fill(&gqlerror.Error{}, e)}))
 }

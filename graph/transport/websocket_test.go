@@ -12,8 +12,8 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/graph/transport"
+	"github.com/muster-cloud/muster/model"
 )
 
 func subscribe(id, query string) string {
@@ -89,16 +89,16 @@ func TestWebSocket_Conversations(t *testing.T) {
 	}
 }
 
-func authenticate(_ context.Context, _ *http.Request, init map[string]any) (muster.Principal, error) {
+func authenticate(_ context.Context, _ *http.Request, init map[string]any) (model.Principal, error) {
 	switch key, _ := init["key"].(string); key {
 	case "bad":
-		return muster.Principal{}, muster.Errorf(muster.Unauthenticated, "the key is not known")
+		return model.Principal{}, model.Errorf(model.Unauthenticated, "the key is not known")
 	case "later":
-		return muster.Principal{}, muster.Errorf(muster.Unavailable, "the keys cannot be read now")
+		return model.Principal{}, model.Errorf(model.Unavailable, "the keys cannot be read now")
 	case "":
-		return muster.Local(), nil
+		return model.Local(), nil
 	default:
-		return muster.Principal{Name: key, Role: muster.Viewer}, nil
+		return model.Principal{Name: key, Role: model.Viewer}, nil
 	}
 }
 

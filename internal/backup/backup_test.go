@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/model"
 )
 
 // written is a backup with two files.
@@ -51,7 +51,7 @@ func TestRead_ReturnsWhatWasWritten(t *testing.T) {
 func TestRead_RefusesWhatIsNotWhole(t *testing.T) {
 	whole := written(t)
 	for cut := 0; cut < len(whole); cut += 11 {
-		if _, err := backup.Read(bytes.NewReader(whole[:cut]), nil); muster.CodeOf(err) != muster.Invalid {
+		if _, err := backup.Read(bytes.NewReader(whole[:cut]), nil); model.CodeOf(err) != model.Invalid {
 			t.Fatalf("%d of %d bytes: %v", cut, len(whole), err)
 		}
 	}
@@ -62,10 +62,10 @@ func TestRead_RefusesWhatIsNotWhole(t *testing.T) {
 			t.Errorf("nobody noticed that byte %d of %d was changed", at, len(whole))
 		}
 	}
-	if _, err := backup.Read(bytes.NewReader(append(slices.Clone(whole), "more"...)), nil); muster.CodeOf(err) != muster.Invalid {
+	if _, err := backup.Read(bytes.NewReader(append(slices.Clone(whole), "more"...)), nil); model.CodeOf(err) != model.Invalid {
 		t.Errorf("with more behind it: %v", err)
 	}
-	if _, err := backup.Read(strings.NewReader("a text"), nil); muster.CodeOf(err) != muster.Invalid || !strings.Contains(err.Error(), "not a backup") {
+	if _, err := backup.Read(strings.NewReader("a text"), nil); model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), "not a backup") {
 		t.Errorf("a text: %v", err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -40,15 +40,15 @@ type bucket struct {
 func openBucket(place string) (Target, error) {
 	at, err := url.Parse(place)
 	if err != nil || at.Host == "" {
-		return nil, muster.Errorf(muster.Invalid, "%s names no bucket: give s3://BUCKET/PREFIX", withoutSecrets(place))
+		return nil, model.Errorf(model.Invalid, "%s names no bucket: give s3://BUCKET/PREFIX", withoutSecrets(place))
 	}
 	if at.User != nil {
-		return nil, muster.Errorf(muster.Invalid, "%s has a secret in it, which lists of processes show: give the keys as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", withoutSecrets(place))
+		return nil, model.Errorf(model.Invalid, "%s has a secret in it, which lists of processes show: give the keys as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", withoutSecrets(place))
 	}
 	settings := at.Query()
 	for name := range settings {
 		if name != "endpoint" && name != "region" {
-			return nil, muster.Errorf(muster.Invalid,
+			return nil, model.Errorf(model.Invalid,
 				"%s has the setting %q: there are endpoint and region", withoutSecrets(place), name)
 		}
 	}
@@ -56,7 +56,7 @@ func openBucket(place string) (Target, error) {
 		os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com")
 	server, err := url.Parse(endpoint)
 	if err != nil || server.Host == "" || server.User != nil || server.Scheme != "http" && server.Scheme != "https" {
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"the endpoint %s is not a URL such as https://s3.example:9000", withoutSecrets(endpoint))
 	}
 	region := cmp.Or(settings.Get("region"), os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
@@ -67,7 +67,7 @@ func openBucket(place string) (Target, error) {
 	client, err := minio.New(server.Host,
 		&minio.Options{Creds: keys, Secure: server.Scheme == "https", Region: region, MaxRetries: 3})
 	if err != nil {
-		return nil, muster.Errorf(muster.Invalid, "the endpoint %s cannot be used: %w", server.Host, err)
+		return nil, model.Errorf(model.Invalid, "the endpoint %s cannot be used: %w", server.Host, err)
 	}
 	b := &bucket{client: client, name: at.Host, place: withoutSecrets(place), puts: make(chan struct{}, maxPuts)}
 	if dir := strings.Trim(path.Clean(at.Path), "/."); dir != "" {
@@ -124,10 +124,10 @@ func (b *bucket) Names(ctx context.Context, prefix string) ([]Stored, error) {
 func (b *bucket) signs() error {
 	keys, err := b.client.GetCreds()
 	if err != nil {
-		return muster.Errorf(muster.Unavailable, "the credentials for %s cannot be read: %w", b.place, err)
+		return model.Errorf(model.Unavailable, "the credentials for %s cannot be read: %w", b.place, err)
 	}
 	if keys.AccessKeyID == "" || keys.SecretAccessKey == "" {
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"there are no credentials for %s: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE and AWS_PROFILE", b.place)
 	}
 	return nil
@@ -200,18 +200,18 @@ func (b *bucket) CleanUp(ctx context.Context, prefix string) error {
 	return nil
 }
 
-// failed converts an error of the S3 client to a *muster.Error that states the next step.
+// failed converts an error of the S3 client to a *model.Error that states the next step.
 func (b *bucket) failed(err error) error {
 	answer := minio.ToErrorResponse(err)
 	switch answer.Code {
 	case minio.NoSuchBucket:
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"there is no bucket %s at %s: create it, or correct the name or the endpoint",
 			b.name, b.client.EndpointURL().Host)
 	case minio.NoSuchKey:
-		return muster.Errorf(muster.NotFound, "%s has no backup of that name: see muster backup list", b.place)
+		return model.Errorf(model.NotFound, "%s has no backup of that name: see muster backup list", b.place)
 	case "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch":
-		return muster.Errorf(muster.Unavailable, "%s refuses the credentials (%s): correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or what the key may do", b.place, answer.Code)
+		return model.Errorf(model.Unavailable, "%s refuses the credentials (%s): correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or what the key may do", b.place, answer.Code)
 	}
-	return muster.Errorf(muster.Unavailable, "%s cannot be used: %w", b.place, err)
+	return model.Errorf(model.Unavailable, "%s cannot be used: %w", b.place, err)
 }

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // directory is a Target in the file system.
@@ -79,18 +79,18 @@ func (d directory) CleanUp(_ context.Context, prefix string) error {
 	return nil
 }
 
-// failed converts a file system error to a *muster.Error that states the next step.
+// failed converts a file system error to a *model.Error that states the next step.
 func (d directory) failed(err error) error {
-	if known, ok := errors.AsType[*muster.Error](err); ok {
+	if known, ok := errors.AsType[*model.Error](err); ok {
 		return known
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"nothing is found in %s: %w; create the directory, or mount its file system", d.path, err)
 	case errors.Is(err, unix.ENOSPC), errors.Is(err, unix.EDQUOT):
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"the disk of %s is full: free some space there, or keep fewer backups: %w", d.path, err)
 	}
-	return muster.Errorf(muster.Unavailable, "%s cannot be used: %w; let the server write there", d.path, err)
+	return model.Errorf(model.Unavailable, "%s cannot be used: %w; let the server write there", d.path, err)
 }

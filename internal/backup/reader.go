@@ -12,7 +12,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // maxText limits the size of the manifest and of the list of checksums, each in bytes.
@@ -57,7 +57,7 @@ func Read(from io.Reader, take func(m *Manifest, f File) error) (*Manifest, erro
 
 // broken returns the error that Read reports for err. If the backup is at fault, it states the next step.
 func (s *sealed) broken(err error) error {
-	if known, ok := errors.AsType[*muster.Error](err); ok {
+	if known, ok := errors.AsType[*model.Error](err); ok {
 		return known
 	}
 	var failed *takeError
@@ -67,12 +67,12 @@ func (s *sealed) broken(err error) error {
 	case errors.As(err, &failed):
 		return failed.err
 	case errors.Is(err, zstd.ErrMagicMismatch):
-		return muster.Errorf(muster.Invalid,
+		return model.Errorf(model.Invalid,
 			"this is not a backup of muster: give a file that muster backup create wrote")
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
-		return muster.Errorf(muster.Invalid, "the backup is truncated: copy it again, or use another one")
+		return model.Errorf(model.Invalid, "the backup is truncated: copy it again, or use another one")
 	}
-	return muster.Errorf(muster.Invalid, "the backup is damaged: %w; copy it again, or use another one", err)
+	return model.Errorf(model.Invalid, "the backup is damaged: %w; copy it again, or use another one", err)
 }
 
 // takeError wraps an error that take returned.
@@ -93,7 +93,7 @@ func (r *reader) manifest() error {
 		return err
 	}
 	if header.Name != manifestName || header.Size > maxText {
-		return muster.Errorf(muster.Invalid,
+		return model.Errorf(model.Invalid,
 			"this is not a backup of muster: give a file that muster backup create wrote")
 	}
 	text, err := io.ReadAll(r.tar)
@@ -105,7 +105,7 @@ func (r *reader) manifest() error {
 		return fmt.Errorf("its description cannot be read: %w", err)
 	}
 	if r.is.Format > Format {
-		return muster.Errorf(muster.Conflict,
+		return model.Errorf(model.Conflict,
 			"muster %s wrote this backup in format %d, and this muster reads formats up to %d: use muster %s or newer",
 			r.is.Version, r.is.Format, Format, r.is.Version)
 	}

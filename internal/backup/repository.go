@@ -13,7 +13,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Repositories stores the files of restic's repositories in a directory or a bucket, in the layout in which restic
@@ -103,7 +103,7 @@ func (d directory) Get(_ context.Context, name string) (io.ReadSeekCloser, error
 	if err := d.missing(err); err != nil {
 		return nil, err
 	}
-	return nil, muster.Errorf(muster.NotFound, "%s has no file %s", d.path, name)
+	return nil, model.Errorf(model.NotFound, "%s has no file %s", d.path, name)
 }
 
 func (d directory) Delete(_ context.Context, name string) error {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Target stores backups in a directory or a bucket. Its methods are safe for concurrent use.
@@ -45,10 +45,10 @@ func OpenTarget(place string) (Target, error) {
 	case strings.HasPrefix(place, s3Scheme):
 		return openBucket(place)
 	case strings.Contains(place, "://"):
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"backups are written to a directory or to s3://BUCKET/PREFIX, not to %s", withoutSecrets(place))
 	case place == "":
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"the place of the backups is empty: give a directory, or s3://BUCKET/PREFIX")
 	}
 	return openDirectory(place)

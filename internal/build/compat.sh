@@ -6,11 +6,11 @@
 #                                             it has to keep the promises of the one before
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-baseline=internal/compat/baseline
+baseline=internal/test/compat/baseline
 temporary=$(mktemp -d)
 trap 'rm -rf "$temporary"' EXIT
 
-compat() { go run -trimpath ./internal/compat "$@"; }
+compat() { go run -trimpath ./internal/test/compat "$@"; }
 
 if [ "${1-}" = --record ]; then
 	commit=$(git rev-parse --verify "${2:?say which commit}^{commit}")
@@ -26,7 +26,7 @@ if [ "${1-}" = --record ]; then
 	exit
 fi
 
-go test -trimpath -skip=TestBackup_OfAVolume ./internal/compat/data & # that one needs restic, and runs in make test
+go test -trimpath -skip=TestBackup_OfAVolume ./internal/test/compat/data & # that one needs restic, and runs in make test
 status=0
 compat || status=$?
 wait $!

@@ -11,6 +11,6 @@ if ! command -v npm >/dev/null; then
 	exit
 fi
 if [ ! node_modules/.package-lock.json -nt package-lock.json ]; then
-	npm ci --ignore-scripts --no-audit --no-fund --silent
+	npm ci --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel=error
 fi
 [ "${1-}" = --install ] || npm run --silent check

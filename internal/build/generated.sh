@@ -18,7 +18,7 @@ generate() {
 bundles() {
 	local dir
 	for dir in server/console/ui graph/transport/audit; do
-		(cd "$dir" && npm ci --ignore-scripts --no-audit --no-fund --silent && npm run --silent build)
+		(cd "$dir" && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel=error && npm run --silent build)
 	done
 }
 
@@ -47,14 +47,14 @@ if [ -n "${CI-}" ] && command -v npm >/dev/null; then
 	bundles
 fi
 # Another version of Go builds other bytes. A test compares the checksum of the source in any case.
-built_by=$(grep -aoE -m1 'go1\.[0-9]+\.[0-9]+' internal/pid1/program/muster-init.amd64 | sed -n 1p)
+built_by=$(grep -aoE -m1 'go1\.[0-9]+\.[0-9]+' agent/internal/pid1/program/muster-init.amd64 | sed -n 1p)
 if [ "$built_by" = "$(go env GOVERSION)" ]; then
 	internal/build/pid1.sh
 else
 	echo "generate: left out: rebuilding muster-init: it was built by $built_by, and this is $(go env GOVERSION)" >&2
 fi
 status=0
-for path in graph client server/console/assets server/console/ui/console/operations.ts internal/pid1/program; do
+for path in graph client server/console/assets server/console/ui/console/operations.ts agent/internal/pid1/program; do
 	diff --recursive --brief --exclude="*.test" --exclude="*.prof" --exclude=node_modules "$tree/$path" "$copy/$path" >&2 || status=1
 done
 if [ $status -ne 0 ]; then

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Builds etcd and nats-server into bin, and measures bin/muster beside them. Arguments are flags of
-# internal/bench/peers, such as -jobs=heartbeat -connections=64.
+# internal/test/bench/peers, such as -jobs=heartbeat -connections=64.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 bin=$PWD/bin
 
-go -C internal/bench/peers build -o "$bin/etcd" go.etcd.io/etcd/server/v3
-go -C internal/bench/peers build -o "$bin/nats-server" github.com/nats-io/nats-server/v2
-go -C internal/bench/peers build -o "$bin/peers" .
+go -C internal/test/bench/peers build -o "$bin/etcd" go.etcd.io/etcd/server/v3
+go -C internal/test/bench/peers build -o "$bin/nats-server" github.com/nats-io/nats-server/v2
+go -C internal/test/bench/peers build -o "$bin/peers" .
 ulimit -n 8192
 exec "$bin/peers" -bin "$bin" "$@"

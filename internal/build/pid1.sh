@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Builds muster-init for all architectures into internal/pid1/program. The same source and version of Go give the same
+# Builds muster-init for all architectures into agent/internal/pid1/program. The same source and version of Go give the same
 # bytes. The file "source" has the checksum of the source, for a test that needs no particular version of Go.
 set -euo pipefail
-cd "$(dirname "$0")/../pid1"
+cd "$(dirname "$0")/../../agent/internal/pid1"
 
 for arch in amd64 arm64; do
 	env CGO_ENABLED=0 GOOS=linux GOARCH=$arch GOAMD64=v1 GOARM64=v8.0 GOFLAGS= \

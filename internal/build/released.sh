@@ -5,7 +5,7 @@
 #   internal/build/released.sh [COMMIT]    default: the last release
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-name=${1:-$(cat internal/compat/baseline/COMMIT)}
+name=${1:-$(cat internal/test/compat/baseline/COMMIT)}
 if ! commit=$(git rev-parse --quiet --verify "$name^{commit}" 2>/dev/null); then
 	echo "released: this checkout lacks the commit $name: run git fetch --unshallow, or clone the whole repository" >&2
 	exit 1

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // maxListed is the number of candidates that an error lists.
@@ -24,11 +24,11 @@ type Candidate struct {
 }
 
 // Service returns the candidate for a service. owns says whether its instance was launched for it.
-func Service(id muster.ServiceID, status muster.ServiceStatus, in muster.InstanceID, owns bool) Candidate {
+func Service(id model.ServiceID, status model.ServiceStatus, in model.InstanceID, owns bool) Candidate {
 	c := Candidate{
 		ID:     string(id),
 		Detail: fmt.Sprintf("service, %s in %s", status, in),
-		Ending: status == muster.ServiceRemoving,
+		Ending: status == model.ServiceRemoving,
 	}
 	if owns {
 		c.Owns = string(in)
@@ -37,8 +37,8 @@ func Service(id muster.ServiceID, status muster.ServiceStatus, in muster.Instanc
 }
 
 // Instance returns the candidate for an instance. node is empty if it has none.
-func Instance(id muster.InstanceID, status muster.InstanceStatus, node muster.NodeID) Candidate {
-	c := Candidate{ID: string(id), Detail: "instance, " + string(status), Ending: status == muster.Terminating}
+func Instance(id model.InstanceID, status model.InstanceStatus, node model.NodeID) Candidate {
+	c := Candidate{ID: string(id), Detail: "instance, " + string(status), Ending: status == model.Terminating}
 	if node != "" {
 		c.Detail += " on " + string(node)
 	}
@@ -91,7 +91,7 @@ func (c *Choice) ID(name string) (string, error) {
 		texts = append(texts, "more")
 	}
 	last := len(texts) - 1
-	err := muster.Errorf(muster.Conflict, "%q is the name of %s and %s: use an id",
+	err := model.Errorf(model.Conflict, "%q is the name of %s and %s: use an id",
 		name, strings.Join(texts[:last], ", "), texts[last])
 	err.Details = map[string]any{"candidates": ids}
 	return "", err
@@ -111,6 +111,6 @@ func IsKeyID(text string) bool { return numbered("k-", text) }
 
 func numbered(prefix, text string) bool {
 	digits, ok := strings.CutPrefix(text, prefix)
-	_, valid := muster.InstanceID("i-" + digits).Number()
+	_, valid := model.InstanceID("i-" + digits).Number()
 	return ok && valid
 }

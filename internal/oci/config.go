@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Limits of a configuration. It is stored with each instance, and its names are in the change log.
@@ -41,14 +41,14 @@ type healthcheck struct {
 	Retries                        int
 }
 
-func (f *configFile) convert() (muster.ImagePlatform, error) {
+func (f *configFile) convert() (model.ImagePlatform, error) {
 	c := &f.Config
-	p := muster.ImagePlatform{Architecture: f.Architecture, Env: muster.Map{}, Layers: []muster.ImageLayer{}}
+	p := model.ImagePlatform{Architecture: f.Architecture, Env: model.Map{}, Layers: []model.ImageLayer{}}
 	for _, digest := range f.RootFS.DiffIDs {
-		if err := muster.CheckDigest("diff_ids", digest); err != nil {
+		if err := model.CheckDigest("diff_ids", digest); err != nil {
 			return p, err
 		}
-		p.Layers = append(p.Layers, muster.ImageLayer{Digest: digest})
+		p.Layers = append(p.Layers, model.ImageLayer{Digest: digest})
 	}
 	if all := strings.Join(c.Env, " "); len(all) > maxEnvBytes || strings.ContainsRune(all, 0) {
 		return p, fmt.Errorf("its environment has a NUL byte or more than %d bytes", maxEnvBytes)
@@ -58,10 +58,10 @@ func (f *configFile) convert() (muster.ImagePlatform, error) {
 			p.Env[name] = value
 		}
 	}
-	p.Config = muster.ImageConfig{
+	p.Config = model.ImageConfig{
 		Entrypoint: words(c.Entrypoint),
 		Command:    words(c.Cmd),
-		EnvNames:   append([]string{}, muster.EnvNamesOf(p.Env)...),
+		EnvNames:   append([]string{}, model.EnvNamesOf(p.Env)...),
 		User:       c.User,
 		StopSignal: c.StopSignal,
 		Ports:      ports(c.ExposedPorts, p.Env["PORT"]),
@@ -76,15 +76,15 @@ func (f *configFile) convert() (muster.ImagePlatform, error) {
 }
 
 // validate refuses a configuration that no service could have.
-func validate(c *muster.ImageConfig) error {
-	if len(c.Volumes) > muster.MaxVolumeMounts {
+func validate(c *model.ImageConfig) error {
+	if len(c.Volumes) > model.MaxVolumeMounts {
 		return errors.New("it has more than 16 volumes")
 	}
-	in := muster.DeployServiceInput{Name: "image", Type: new(muster.Nano)}
+	in := model.DeployServiceInput{Name: "image", Type: new(model.Nano)}
 	if len(c.Run(nil, nil)) == 0 {
 		in.Command = []string{"any"}
 	}
-	_, err := in.WithImage(&muster.Image{OCI: &muster.OCIImage{Config: *c}})
+	_, err := in.WithImage(&model.Image{OCI: &model.OCIImage{Config: *c}})
 	return err
 }
 
@@ -97,24 +97,24 @@ func words(command []string) []string {
 }
 
 // ports returns the exposed ports: that of the variable PORT first, then TCP before UDP, then the lowest.
-func ports(exposed map[string]struct{}, preferred string) []muster.ImagePort {
-	all := []muster.ImagePort{}
+func ports(exposed map[string]struct{}, preferred string) []model.ImagePort {
+	all := []model.ImagePort{}
 	for text := range exposed {
 		number, protocol, _ := strings.Cut(strings.ToUpper(text), "/")
 		number, _, _ = strings.Cut(number, "-") // a range
 		n, err := strconv.ParseUint(number, 10, 16)
-		p := muster.ImagePort{Port: int(n), Protocol: cmp.Or(muster.PortProtocol(protocol), muster.TCP)}
-		if err == nil && n > 0 && (p.Protocol == muster.TCP || p.Protocol == muster.UDP) {
+		p := model.ImagePort{Port: int(n), Protocol: cmp.Or(model.PortProtocol(protocol), model.TCP)}
+		if err == nil && n > 0 && (p.Protocol == model.TCP || p.Protocol == model.UDP) {
 			all = append(all, p)
 		}
 	}
-	rank := func(p muster.ImagePort) int {
+	rank := func(p model.ImagePort) int {
 		if strconv.Itoa(p.Port) == preferred {
 			return 0
 		}
 		return 1
 	}
-	slices.SortFunc(all, func(a, b muster.ImagePort) int {
+	slices.SortFunc(all, func(a, b model.ImagePort) int {
 		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Protocol, b.Protocol), a.Port-b.Port)
 	})
 	all = slices.Compact(all)
@@ -124,7 +124,7 @@ func ports(exposed map[string]struct{}, preferred string) []muster.ImagePort {
 func volumes(declared map[string]struct{}) []string {
 	all := []string{}
 	for dir := range declared {
-		if dir = path.Clean("/" + dir); muster.CheckPath("volume", dir) == nil {
+		if dir = path.Clean("/" + dir); model.CheckPath("volume", dir) == nil {
 			all = append(all, dir)
 		}
 	}
@@ -133,10 +133,10 @@ func volumes(declared map[string]struct{}) []string {
 }
 
 // labels returns the labels that an instance can have.
-func labels(all map[string]string) muster.Map {
-	valid := muster.Map{}
+func labels(all map[string]string) model.Map {
+	valid := model.Map{}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
-		if len(valid) < muster.MaxMapEntries && muster.CheckMap("labels", muster.Map{key: all[key]}) == nil {
+		if len(valid) < model.MaxMapEntries && model.CheckMap("labels", model.Map{key: all[key]}) == nil {
 			valid[key] = all[key]
 		}
 	}
@@ -144,12 +144,12 @@ func labels(all map[string]string) muster.Map {
 }
 
 // check returns the health check with Docker's defaults and within muster's limits, or nil.
-func (h *healthcheck) check() *muster.Check {
+func (h *healthcheck) check() *model.Check {
 	if h == nil || len(h.Test) < 2 {
 		return nil
 	}
 	const usual = 30 * time.Second
-	c := muster.Check{Name: "image", Kind: muster.HealthCheck}
+	c := model.Check{Name: "image", Kind: model.HealthCheck}
 	switch h.Test[0] {
 	case "CMD":
 		c.Command = h.Test[1:]
@@ -158,9 +158,9 @@ func (h *healthcheck) check() *muster.Check {
 	default:
 		return nil
 	}
-	c.Interval = min(max(cmp.Or(h.Interval, usual), muster.MinCheckInterval), muster.MaxCheckInterval)
-	c.Timeout = min(cmp.Or(max(h.Timeout, 0), usual), muster.MaxCheckInterval)
-	c.FailAfter = min(cmp.Or(max(h.Retries, 0), 3), muster.MaxCheckThreshold)
-	c.StartPeriod = min(max(h.StartPeriod, 0), muster.MaxCheckInterval)
+	c.Interval = min(max(cmp.Or(h.Interval, usual), model.MinCheckInterval), model.MaxCheckInterval)
+	c.Timeout = min(cmp.Or(max(h.Timeout, 0), usual), model.MaxCheckInterval)
+	c.FailAfter = min(cmp.Or(max(h.Retries, 0), 3), model.MaxCheckThreshold)
+	c.StartPeriod = min(max(h.StartPeriod, 0), model.MaxCheckInterval)
 	return new(c.WithDefaults())
 }

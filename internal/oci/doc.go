@@ -3,5 +3,5 @@
 // It selects the platforms, verifies each manifest and configuration against its digest, and converts the configuration
 // to muster's. It neither verifies nor stores layers; package images does.
 //
-// Errors are *muster.Error. UNAVAILABLE means that a later attempt may succeed.
+// Errors are *model.Error. UNAVAILABLE means that a later attempt may succeed.
 package oci

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Limits of what is read into memory.
@@ -29,7 +29,7 @@ type Image struct {
 
 // Platform is an image for one architecture. Its Layers have only their digests.
 type Platform struct {
-	muster.ImagePlatform
+	model.ImagePlatform
 	Blobs []Blob // one for each layer
 }
 
@@ -84,7 +84,7 @@ type resolver struct {
 func digestOf(data []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(data)) }
 
 func (r *resolver) invalid(format string, args ...any) error {
-	return muster.Errorf(muster.Invalid, "%s %s", r.name, fmt.Sprintf(format, args...))
+	return model.Errorf(model.Invalid, "%s %s", r.name, fmt.Sprintf(format, args...))
 }
 
 // resolve returns the image of an index or a manifest, with at least one platform.
@@ -102,7 +102,7 @@ func (r *resolver) image(digest string) (*Image, error) {
 	}
 	has := "none"
 	if slices.Sort(r.others); len(r.others) > 0 {
-		has = muster.Printable(strings.Join(slices.Compact(r.others), ", "), 300)
+		has = model.Printable(strings.Join(slices.Compact(r.others), ", "), 300)
 	}
 	want := "linux/" + strings.Join(r.architectures, " or linux/")
 	return nil, r.invalid("has no image for the architecture of the nodes, %s (it has %s): build it with --platform %s",
@@ -131,7 +131,7 @@ func (r *resolver) visit(ctx context.Context, data []byte) error {
 			return r.invalid("has more than %d manifests that name no platform", maxManifests)
 		}
 		data, err := r.verified(ctx, "manifests", m.Digest)
-		if r.partial && muster.CodeOf(err) == muster.NotFound {
+		if r.partial && model.CodeOf(err) == model.NotFound {
 			continue
 		}
 		if err == nil && (len(d.Manifests) == 1 || !isAttachment(data)) {
@@ -178,7 +178,7 @@ func (r *resolver) wants(p platform) bool {
 }
 
 func (r *resolver) verified(ctx context.Context, kind, digest string) ([]byte, error) {
-	if muster.CheckDigest("digest", digest) != nil {
+	if model.CheckDigest("digest", digest) != nil {
 		return nil, r.invalid("refers to %.100q, which is not a SHA-256 digest", digest)
 	}
 	data, err := r.read(ctx, kind, digest)
@@ -203,7 +203,7 @@ func (r *resolver) manifest(ctx context.Context, d *document) error {
 		if !strings.Contains(l.MediaType, "tar") || strings.HasSuffix(l.MediaType, "+encrypted") {
 			return r.invalid("is not an image that muster can run: it has a layer of the type %.200q", l.MediaType)
 		}
-		if muster.CheckDigest("digest", l.Digest) != nil || l.Size < 0 {
+		if model.CheckDigest("digest", l.Digest) != nil || l.Size < 0 {
 			return r.invalid("has a layer with the invalid digest %.100q or size %d", l.Digest, l.Size)
 		}
 		blobs = append(blobs, Blob{Digest: l.Digest, Size: l.Size, path: blobPath(l.Digest)})
@@ -224,9 +224,9 @@ func (r *resolver) add(config []byte, blobs []Blob) error {
 	if !r.wants(c.platform) {
 		return nil
 	}
-	if len(blobs) > muster.MaxLayers {
-		return muster.Errorf(muster.Limit, "%s has %d layers, and at most %d are allowed: merge steps of its build",
-			r.name, len(blobs), muster.MaxLayers)
+	if len(blobs) > model.MaxLayers {
+		return model.Errorf(model.Limit, "%s has %d layers, and at most %d are allowed: merge steps of its build",
+			r.name, len(blobs), model.MaxLayers)
 	}
 	if len(blobs) != len(c.RootFS.DiffIDs) {
 		return r.invalid("is damaged: it has %d layers, and its configuration names %d",
@@ -244,7 +244,7 @@ func (r *resolver) add(config []byte, blobs []Blob) error {
 func readDocument(from io.Reader) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(from, maxDocument+1))
 	if len(data) > maxDocument {
-		return nil, muster.Errorf(muster.Limit, "the image has a manifest or configuration of more than %d bytes",
+		return nil, model.Errorf(model.Limit, "the image has a manifest or configuration of more than %d bytes",
 			maxDocument)
 	}
 	return data, err

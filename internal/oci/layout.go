@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Layout opens a file of an OCI layout or of the result of docker save, by its path in it.
@@ -23,7 +23,7 @@ func (l Layout) Image(ctx context.Context, architectures []string) (*Image, erro
 	r := &resolver{name: "the archive", architectures: architectures, partial: true}
 	r.read = func(_ context.Context, _, digest string) ([]byte, error) { return l.document(blobPath(digest)) }
 	img, err := l.indexed(ctx, r)
-	if muster.CodeOf(err) == muster.NotFound {
+	if model.CodeOf(err) == model.NotFound {
 		if saved, missing := l.document("manifest.json"); missing == nil {
 			img, err = l.saved(r, saved)
 		}
@@ -43,7 +43,7 @@ func blobPath(digest string) string { return "blobs/" + strings.Replace(digest, 
 func (l Layout) open(name string) (*os.File, error) {
 	f, err := l(path.Clean(name))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, muster.Errorf(muster.NotFound, "the archive lacks its file %.200q: save the image again", name)
+		return nil, model.Errorf(model.NotFound, "the archive lacks its file %.200q: save the image again", name)
 	}
 	return f, err
 }
@@ -99,7 +99,7 @@ func (l Layout) indexed(ctx context.Context, r *resolver) (*Image, error) {
 
 func (r *resolver) several(names []string) error {
 	return r.invalid("has %d images (%s): save and import one at a time",
-		len(names), muster.Printable(strings.Join(names, ", "), 300))
+		len(names), model.Printable(strings.Join(names, ", "), 300))
 }
 
 // saved returns the image of manifest.json, as Docker before version 25 and Podman write it. The image is named

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/oci"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
+	"github.com/muster-cloud/muster/model"
 )
 
 func read(t *testing.T, dir string, architectures ...string) (*oci.Image, error) {
@@ -18,15 +18,15 @@ func read(t *testing.T, dir string, architectures ...string) (*oci.Image, error)
 	return oci.Layout(open).Image(t.Context(), architectures)
 }
 
-func configured(t *testing.T, config string) (muster.ImagePlatform, error) {
+func configured(t *testing.T, config string) (model.ImagePlatform, error) {
 	var fields map[string]any
 	if err := json.Unmarshal([]byte(config), &fields); err != nil {
-		return muster.ImagePlatform{}, muster.Errorf(muster.Invalid, "%v", err)
+		return model.ImagePlatform{}, model.Errorf(model.Invalid, "%v", err)
 	}
 	dir, _ := ocitest.Layout(t, ocitest.Image{Architecture: "amd64", Config: fields})
 	img, err := read(t, dir, "amd64")
 	if err != nil {
-		return muster.ImagePlatform{}, err
+		return model.ImagePlatform{}, err
 	}
 	return img.Platforms[0].ImagePlatform, nil
 }
@@ -53,7 +53,7 @@ func TestLayout_SelectsThePlatformsOfTheNodes(t *testing.T) {
 }
 
 func TestLayout_Refuses(t *testing.T) {
-	many := make([][]byte, muster.MaxLayers+1)
+	many := make([][]byte, model.MaxLayers+1)
 	for want, damage := range map[string]func(dir, digest string) error{
 		"is damaged": func(dir, digest string) error {
 			return os.WriteFile(dir+"/blobs/sha256/"+digest[7:], []byte("{}"), 0o644)
@@ -109,14 +109,14 @@ func FuzzConfig(f *testing.F) {
 	f.Fuzz(func(t *testing.T, config string) {
 		p, err := configured(t, config)
 		if err != nil {
-			if muster.CodeOf(err) != muster.Invalid {
+			if model.CodeOf(err) != model.Invalid {
 				t.Error(err)
 			}
 			return
 		}
 		for _, path := range p.Config.Unmounted(nil) {
-			mount := muster.VolumeMount{Name: muster.ImageVolume("db", path), Path: path}
-			if err := muster.CheckVolumeMounts("volumes", []muster.VolumeMount{mount}); err != nil {
+			mount := model.VolumeMount{Name: model.ImageVolume("db", path), Path: path}
+			if err := model.CheckVolumeMounts("volumes", []model.VolumeMount{mount}); err != nil {
 				t.Error(err)
 			}
 		}

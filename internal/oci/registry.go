@@ -18,8 +18,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/imageref"
+	"github.com/muster-cloud/muster/model"
 )
 
 // answerTime limits connecting to a registry, and waiting for its answer.
@@ -31,7 +31,7 @@ const manifestTypes = "application/vnd.oci.image.index.v1+json, application/vnd.
 // Repository is a connection to a repository of a registry. Its methods are safe for concurrent use.
 type Repository struct {
 	ref    imageref.Ref
-	login  muster.RegistryLogin
+	login  model.RegistryLogin
 	base   string // URL of the registry
 	client *http.Client
 	conns  *http.Transport
@@ -39,14 +39,14 @@ type Repository struct {
 
 // Open authenticates at the registry of a reference, which has to name one. The zero login is anonymous. Plain HTTP is
 // used only for loopback addresses and with login.PlainHTTP.
-func Open(ctx context.Context, ref imageref.Ref, login muster.RegistryLogin) (*Repository, error) {
+func Open(ctx context.Context, ref imageref.Ref, login model.RegistryLogin) (*Repository, error) {
 	r := &Repository{ref: ref, login: login}
 	roots, err := x509.SystemCertPool()
 	if err != nil {
 		roots = x509.NewCertPool()
 	}
 	if login.CA != "" && !roots.AppendCertsFromPEM([]byte(strings.TrimPrefix(login.CA, "\ufeff"))) {
-		return nil, muster.InvalidField("ca", "it has no certificate in PEM form, which begins with BEGIN CERTIFICATE")
+		return nil, model.InvalidField("ca", "it has no certificate in PEM form, which begins with BEGIN CERTIFICATE")
 	}
 	r.conns = &http.Transport{
 		Proxy:                 http.ProxyFromEnvironment,
@@ -69,7 +69,7 @@ func Open(ctx context.Context, ref imageref.Ref, login muster.RegistryLogin) (*R
 func retry(ctx context.Context, attempt func() error) error {
 	for pause := 300 * time.Millisecond; ; pause *= 4 {
 		err := attempt()
-		if muster.CodeOf(err) != muster.Unavailable || !passing.MatchString(err.Error()) || pause > 2*time.Second {
+		if model.CodeOf(err) != model.Unavailable || !passing.MatchString(err.Error()) || pause > 2*time.Second {
 			return err
 		}
 		select {
@@ -89,7 +89,7 @@ func (r *Repository) authenticate(ctx context.Context) error {
 	}
 	registry, err := name.NewRegistry(r.ref.Registry, options...)
 	if err != nil {
-		return muster.InvalidField("reference", "%v", err)
+		return model.InvalidField("reference", "%v", err)
 	}
 	who := authn.Anonymous
 	if l := r.login; l.Username != "" || l.IdentityToken != "" {
@@ -135,7 +135,7 @@ func isLoopback(host string) bool {
 }
 
 // Verify checks that a registry answers and accepts a login.
-func Verify(ctx context.Context, login muster.RegistryLogin) error {
+func Verify(ctx context.Context, login model.RegistryLogin) error {
 	r, err := Open(ctx, imageref.Ref{Registry: login.Host}, login)
 	if err != nil {
 		return err
@@ -155,7 +155,7 @@ func Verify(ctx context.Context, login muster.RegistryLogin) error {
 func (r *Repository) request(ctx context.Context, method, path string, offset int64) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, method, r.base+path, nil)
 	if err != nil {
-		return nil, muster.InvalidField("reference", "%v", err)
+		return nil, model.InvalidField("reference", "%v", err)
 	}
 	if strings.Contains(path, "/manifests/") {
 		request.Header.Set("Accept", manifestTypes)
@@ -201,7 +201,7 @@ func (r *Repository) Digest(ctx context.Context) (string, error) {
 		return "", err
 	}
 	_ = response.Body.Close()
-	if digest := response.Header.Get("Docker-Content-Digest"); muster.CheckDigest("digest", digest) == nil {
+	if digest := response.Header.Get("Docker-Content-Digest"); model.CheckDigest("digest", digest) == nil {
 		return digest, nil
 	}
 	data, err := r.document(ctx, "manifests", r.ref.Tag)
@@ -211,7 +211,7 @@ func (r *Repository) Digest(ctx context.Context) (string, error) {
 // Image returns the image of the reference, for those of the architectures that it has. It is valid until Close.
 func (r *Repository) Image(ctx context.Context, architectures []string) (*Image, error) {
 	root, err := r.document(ctx, "manifests", cmp.Or(r.ref.Digest, r.ref.Tag))
-	if muster.CodeOf(err) == muster.NotFound {
+	if model.CodeOf(err) == model.NotFound {
 		return nil, r.unknown(ctx)
 	}
 	if err != nil {

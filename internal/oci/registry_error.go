@@ -12,14 +12,14 @@ import (
 	"github.com/agnivade/levenshtein"
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 var errPlainHTTP = errors.New("plain HTTP is not allowed")
 
 // explain converts an error of a request into one with the next step.
 func (r *Repository) explain(ctx context.Context, err error) error {
-	if known, ok := errors.AsType[*muster.Error](err); ok {
+	if known, ok := errors.AsType[*model.Error](err); ok {
 		return known
 	}
 	if err == nil || errors.Is(ctx.Err(), context.Canceled) {
@@ -37,22 +37,22 @@ func (r *Repository) explain(ctx context.Context, err error) error {
 	if _, cause, ok := strings.Cut(first, `/v2/": `); ok {
 		first = cause
 	}
-	first = muster.Printable(first, 300)
+	first = model.Printable(first, 300)
 	switch {
 	case strings.Contains(text, "unknown authority"):
-		return muster.Errorf(muster.Invalid, "the certificate of the registry %s is signed by an unknown authority: "+
+		return model.Errorf(model.Invalid, "the certificate of the registry %s is signed by an unknown authority: "+
 			"add it with muster image login %s --registry-ca FILE", host, host)
 	case strings.Contains(text, "x509: "):
-		return muster.Errorf(muster.Invalid, "the certificate of the registry %s is not valid: %s", host, first)
+		return model.Errorf(model.Invalid, "the certificate of the registry %s is not valid: %s", host, first)
 	case strings.Contains(first, errPlainHTTP.Error()),
 		strings.Contains(first, "HTTP response to HTTPS"), strings.Contains(first, "does not look like a TLS"):
-		return muster.Errorf(muster.Invalid, "the registry %s uses plain HTTP, which is not encrypted: "+
+		return model.Errorf(model.Invalid, "the registry %s uses plain HTTP, which is not encrypted: "+
 			"give it a certificate, or allow that with muster image login %s --plain-http", host, host)
 	}
 	if strings.Contains(first, "timeout") || strings.Contains(first, "deadline exceeded") {
 		first = "it does not answer"
 	}
-	return muster.Errorf(muster.Unavailable, "the server cannot reach the registry %s: %s", host, first)
+	return model.Errorf(model.Unavailable, "the server cannot reach the registry %s: %s", host, first)
 }
 
 func (r *Repository) refusal(refused *transport.Error) error {
@@ -61,32 +61,32 @@ func (r *Repository) refusal(refused *transport.Error) error {
 	anonymous := r.login.Username == "" && r.login.IdentityToken == ""
 	switch {
 	case status == http.StatusForbidden && refused.Request != nil && refused.Request.Response != nil:
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"the storage of the registry %s, at %s, answered with the HTTP status %d",
 			host, refused.Request.URL.Host, status)
 	case status == http.StatusForbidden && len(refused.Errors) > 0 && refused.Errors[0].Message != "":
-		return muster.Errorf(muster.Invalid, "the registry %s denied access, saying %q: check the name and the login",
-			host, muster.Printable(refused.Errors[0].Message, 300))
+		return model.Errorf(model.Invalid, "the registry %s denied access, saying %q: check the name and the login",
+			host, model.Printable(refused.Errors[0].Message, 300))
 	case denied && anonymous:
-		return muster.Errorf(muster.Invalid, "the registry %s has no public repository %s: check the name, or log in "+
+		return model.Errorf(model.Invalid, "the registry %s has no public repository %s: check the name, or log in "+
 			"with muster image login %s --username USER", host, r.ref.Path(), host)
 	case denied && r.ref.Repository == "":
-		return muster.Errorf(muster.Invalid, "the registry %s refused the password of the user %q: "+
+		return model.Errorf(model.Invalid, "the registry %s refused the password of the user %q: "+
 			"check both; some registries need an access token as the password", host, r.login.Username)
 	case denied:
-		return muster.Errorf(muster.Invalid, "the registry %s refused the password of the user %q, or that user may "+
+		return model.Errorf(model.Invalid, "the registry %s refused the password of the user %q, or that user may "+
 			"not read %s: check the name, or log in again with muster image login %s --username USER",
 			host, r.login.Username, r.ref.Path(), host)
 	case status == http.StatusNotFound && r.client != nil && r.ref.Repository != "" && refused.Request != nil &&
 		refused.Request.URL.Path != "/v2/":
-		return muster.Errorf(muster.NotFound, "the registry %s lacks a part of %s: push the image again", host, r.ref)
+		return model.Errorf(model.NotFound, "the registry %s lacks a part of %s: push the image again", host, r.ref)
 	case status == http.StatusTooManyRequests:
-		return muster.Errorf(muster.Unavailable, "the registry %s limits the rate of pulls: try again later, or "+
+		return model.Errorf(model.Unavailable, "the registry %s limits the rate of pulls: try again later, or "+
 			"log in with muster image login %s --username USER", host, host)
 	case status >= http.StatusInternalServerError || status == http.StatusRequestTimeout:
-		return muster.Errorf(muster.Unavailable, "the registry %s failed with the HTTP status %d", host, status)
+		return model.Errorf(model.Unavailable, "the registry %s failed with the HTTP status %d", host, status)
 	}
-	return muster.Errorf(muster.Invalid, "%s answered with the HTTP status %d: check that it is an OCI registry",
+	return model.Errorf(model.Invalid, "%s answered with the HTTP status %d: check that it is an OCI registry",
 		host, status)
 }
 
@@ -94,13 +94,13 @@ func (r *Repository) refusal(refused *transport.Error) error {
 func (r *Repository) unknown(ctx context.Context) error {
 	host, repository := r.ref.Registry, r.ref.Path()
 	if r.ref.Digest != "" {
-		return muster.Errorf(muster.NotFound, "the registry %s has no image with the digest %s in %s: check the digest",
+		return model.Errorf(model.NotFound, "the registry %s has no image with the digest %s in %s: check the digest",
 			host, r.ref.Digest, repository)
 	}
 	var list struct{ Tags []string }
 	data, err := r.document(ctx, "tags", "list")
-	if muster.CodeOf(err) == muster.NotFound {
-		return muster.Errorf(muster.NotFound, "the registry %s has no repository %s: check the name", host, repository)
+	if model.CodeOf(err) == model.NotFound {
+		return model.Errorf(model.NotFound, "the registry %s has no repository %s: check the name", host, repository)
 	}
 	next := "check the tag"
 	if err == nil && json.Unmarshal(data, &list) == nil && len(list.Tags) > 0 {
@@ -109,7 +109,7 @@ func (r *Repository) unknown(ctx context.Context) error {
 			distance[tag] = levenshtein.ComputeDistance(tag[:min(len(tag), 128)], r.ref.Tag)
 		}
 		slices.SortStableFunc(list.Tags, func(a, b string) int { return distance[a] - distance[b] })
-		next = "the closest are " + muster.Printable(strings.Join(list.Tags[:min(len(list.Tags), 5)], ", "), 300)
+		next = "the closest are " + model.Printable(strings.Join(list.Tags[:min(len(list.Tags), 5)], ", "), 300)
 	}
-	return muster.Errorf(muster.NotFound, "the registry %s has no tag %s of %s: %s", host, r.ref.Tag, repository, next)
+	return model.Errorf(model.NotFound, "the registry %s has no tag %s of %s: %s", host, r.ref.Tag, repository, next)
 }

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/imageref"
 	"github.com/muster-cloud/muster/internal/oci"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
+	"github.com/muster-cloud/muster/model"
 )
 
 // flaky serves an image as a registry does, after fault has answered the first request for each path. The tests of
@@ -53,7 +53,7 @@ func TestRepository_RetriesWhatPasses(t *testing.T) {
 				}
 				return r.URL.Path != "/v2/"
 			})
-			repository, err := oci.Open(t.Context(), ref, muster.RegistryLogin{})
+			repository, err := oci.Open(t.Context(), ref, model.RegistryLogin{})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Counted formats a number with its noun.
@@ -66,34 +66,34 @@ func Words(command []string) string {
 func ShortDigest(digest string) string { return digest[:min(len(digest), len("sha256:")+12)] }
 
 // Check describes what a check tests.
-func Check(c muster.Check, servicePort int) string {
+func Check(c model.Check, servicePort int) string {
 	port := c.Port
 	if port == 0 {
 		port = servicePort
 	}
 	switch c.Kind {
-	case muster.HTTPCheck:
+	case model.HTTPCheck:
 		scheme := "http"
 		if c.TLS {
 			scheme = "https"
 		}
 		return fmt.Sprintf("%s :%d%s", scheme, port, c.Path)
-	case muster.TCPCheck:
+	case model.TCPCheck:
 		return fmt.Sprintf("tcp :%d", port)
-	case muster.ExecCheck, muster.HealthCheck:
+	case model.ExecCheck, model.HealthCheck:
 		return strings.ToLower(string(c.Kind)) + " " + Words(c.Command)
 	}
 	return strings.ToLower(string(c.Kind))
 }
 
 // Restart describes a restart policy.
-func Restart(r muster.RestartPolicy) string {
+func Restart(r model.RestartPolicy) string {
 	when := strings.ReplaceAll(strings.ToLower(string(r.When)), "_", "-")
 	if r.OnCheck {
 		when += " and when a check stays CRITICAL"
 	}
 	switch {
-	case r.When == muster.RestartNever:
+	case r.When == model.RestartNever:
 		return when
 	case r.Attempts < 0:
 		return when + ", without limit"

@@ -19,8 +19,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -55,7 +55,7 @@ func Open(o Options) (*Store, error) {
 		o.Limit = DefaultLimit
 	}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
-		return nil, muster.Errorf(muster.Invalid, "cannot create the directory for uploads: %w", err)
+		return nil, model.Errorf(model.Invalid, "cannot create the directory for uploads: %w", err)
 	}
 	entries, err := os.ReadDir(o.Dir)
 	for _, entry := range entries {
@@ -111,14 +111,14 @@ func checkFormat(source *bufio.Reader) error {
 	case err != nil && !errors.Is(err, io.EOF):
 		return err
 	case len(start) == 0:
-		return muster.Errorf(muster.Invalid, "the upload is empty: send a tar file or an executable")
+		return model.Errorf(model.Invalid, "the upload is empty: send a tar file or an executable")
 	case err == nil && string(start[tarMagicAt:]) == tarMagic:
 		return nil
 	case bytes.HasPrefix(start, []byte("\xef\xbb\xbf#!")):
-		return muster.Errorf(muster.Invalid, "the script has a byte order mark before #!: save it without the mark")
+		return model.Errorf(model.Invalid, "the script has a byte order mark before #!: save it without the mark")
 	case bytes.HasPrefix(start, []byte("#!")):
 		if line, _, _ := bytes.Cut(start, []byte("\n")); bytes.HasSuffix(line, []byte("\r")) {
-			return muster.Errorf(muster.Invalid, "the script's #! line ends with CRLF: save it with LF line endings")
+			return model.Errorf(model.Invalid, "the script's #! line ends with CRLF: save it with LF line endings")
 		}
 		return nil
 	case bytes.HasPrefix(start, []byte("\x1f\x8b")):
@@ -131,11 +131,11 @@ func checkFormat(source *bufio.Reader) error {
 	}
 	for magic, format := range map[string]string{"PK\x03\x04": "zip", "\xfd7zXZ": "xz", "BZh": "bzip2"} {
 		if bytes.HasPrefix(start, []byte(magic)) {
-			return muster.Errorf(muster.Invalid, "%s files are not unpacked: upload a directory with the "+
+			return model.Errorf(model.Invalid, "%s files are not unpacked: upload a directory with the "+
 				"unpacked files; to deploy the file itself, such as a jar, upload its directory", format)
 		}
 	}
-	return muster.Errorf(muster.Invalid, "the upload is neither a tar file (plain, gzip or zstd) nor an executable "+
+	return model.Errorf(model.Invalid, "the upload is neither a tar file (plain, gzip or zstd) nor an executable "+
 		"(ELF, or a script that starts with #!): upload the directory that contains the file")
 }
 
@@ -153,7 +153,7 @@ func checkGzip(source *bufio.Reader) error {
 	if err == nil || !whole && errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil
 	}
-	return muster.Errorf(muster.Invalid, "the gzip file holds no tar file, or an empty or damaged one: "+
+	return model.Errorf(model.Invalid, "the gzip file holds no tar file, or an empty or damaged one: "+
 		"upload the uncompressed executable, or the directory with the files")
 }
 
@@ -171,7 +171,7 @@ func (a *admission) Write(p []byte) (int, error) {
 // admit checks the size of an upload, and that the disk has room for its unwritten bytes.
 func (s *Store) admit(size, unwritten int64) error {
 	if size > s.o.Limit {
-		err := muster.Errorf(muster.Limit, "the upload has more than %d bytes: leave out unneeded files, or raise "+
+		err := model.Errorf(model.Limit, "the upload has more than %d bytes: leave out unneeded files, or raise "+
 			"the server's --max-upload and the agents' --artifact-limit", s.o.Limit)
 		err.Details = map[string]any{"limit": "upload"}
 		return err
@@ -181,7 +181,7 @@ func (s *Store) admit(size, unwritten int64) error {
 		return err
 	}
 	if free := int64(disk.Bavail) * disk.Bsize; free-unwritten < s.o.Reserve {
-		return muster.Errorf(muster.Unavailable, "the server's disk has %d MiB free, and uploads must leave %d MiB "+
+		return model.Errorf(model.Unavailable, "the server's disk has %d MiB free, and uploads must leave %d MiB "+
 			"for the database; this one has at least %d bytes: %s", free>>20, s.o.Reserve>>20, size, makeRoom)
 	}
 	return nil
@@ -203,13 +203,13 @@ func (s *Store) commit(f *os.File, checksum string) error {
 
 // explain adds a code and the next step to an error of Put.
 func (s *Store) explain(err error) error {
-	if known, ok := errors.AsType[*muster.Error](err); ok {
+	if known, ok := errors.AsType[*model.Error](err); ok {
 		return known
 	}
 	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
-		return muster.Errorf(muster.Unavailable, "the server's disk is full: %s: %w", makeRoom, err)
+		return model.Errorf(model.Unavailable, "the server's disk is full: %s: %w", makeRoom, err)
 	}
-	return muster.Errorf(muster.Unavailable, "the upload was not stored: %w; try again", err)
+	return model.Errorf(model.Unavailable, "the upload was not stored: %w; try again", err)
 }
 
 // Open opens an upload. NOT_FOUND: it is not stored.
@@ -226,7 +226,7 @@ func (s *Store) Open(checksum string) (*os.File, error) {
 
 // Missing returns the NOT_FOUND error for an upload.
 func Missing(checksum string) error {
-	return muster.Errorf(muster.NotFound, "the server has no upload %.64q: upload the files again", checksum)
+	return model.Errorf(model.NotFound, "the server has no upload %.64q: upload the files again", checksum)
 }
 
 // Retain protects an upload from Sweep for at least Grace. NOT_FOUND: it is not stored.
@@ -265,4 +265,4 @@ func (s *Store) Sweep(used func(checksum string) bool) (removed []string, err er
 	return removed, err
 }
 
-func isChecksum(text string) bool { return muster.CheckDigest("sha256", "sha256:"+text) == nil }
+func isChecksum(text string) bool { return model.CheckDigest("sha256", "sha256:"+text) == nil }

@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/upload"
+	"github.com/muster-cloud/muster/model"
 )
 
 func script(size int) io.Reader { return strings.NewReader("#!" + strings.Repeat("x", size-2)) }
@@ -25,20 +25,20 @@ func TestStore_RefusalsAndCrashesLeaveNothing(t *testing.T) {
 	for name, c := range map[string]struct {
 		body               io.Reader
 		announced, reserve int64
-		want               muster.Code
+		want               model.Code
 	}{
-		"announced as too large": {broken, 1001, 0, muster.Limit},
-		"too large":              {script(1001), -1, 0, muster.Limit},
-		"no room":                {script(1000), -1, 1 << 62, muster.Unavailable},
-		"broken off":             {io.MultiReader(script(500), broken), 1000, 0, muster.Unavailable},
-		"empty":                  {strings.NewReader(""), 0, 0, muster.Invalid},
-		"a zip file":             {strings.NewReader("PK\x03\x04"), 4, 0, muster.Invalid},
+		"announced as too large": {broken, 1001, 0, model.Limit},
+		"too large":              {script(1001), -1, 0, model.Limit},
+		"no room":                {script(1000), -1, 1 << 62, model.Unavailable},
+		"broken off":             {io.MultiReader(script(500), broken), 1000, 0, model.Unavailable},
+		"empty":                  {strings.NewReader(""), 0, 0, model.Invalid},
+		"a zip file":             {strings.NewReader("PK\x03\x04"), 4, 0, model.Invalid},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := directory(t, ".partial-1")
 			s, err := upload.Open(upload.Options{Dir: dir, Limit: 1000, Reserve: c.reserve})
 			must(t, err)
-			if _, _, err := s.Put(c.body, c.announced, nil); muster.CodeOf(err) != c.want {
+			if _, _, err := s.Put(c.body, c.announced, nil); model.CodeOf(err) != c.want {
 				t.Errorf("got %v, want %s", err, c.want)
 			}
 			if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
@@ -74,7 +74,7 @@ func TestStore_SweepDeletesOnlyAfterTheGrace(t *testing.T) {
 		sweep(upload.Grace, retained, repeated)
 		must(t, s.Retain(used))
 		for _, missing := range []string{unused, "notes"} {
-			if err := s.Retain(missing); muster.CodeOf(err) != muster.NotFound {
+			if err := s.Retain(missing); model.CodeOf(err) != model.NotFound {
 				t.Errorf("%s: %v", missing, err)
 			}
 		}

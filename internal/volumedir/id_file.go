@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
 )
 
 // idFile returns the file that has the id of a directory without extended attributes.
@@ -34,7 +34,7 @@ func readIDFile(dir *os.File) (string, error) {
 		return "", unlessAbsent(err)
 	}
 	id, stored, _ := strings.Cut(strings.TrimSpace(string(text)), " ")
-	if place, err := describePlace(dir); err != nil || place != stored || !muster.IsVolumeID(id) {
+	if place, err := describePlace(dir); err != nil || place != stored || !model.IsVolumeID(id) {
 		return "", err
 	}
 	return id, nil

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
 )
 
 // attributes returns the names under which an id may be stored. The first needs CAP_SYS_ADMIN, so a program that copies
@@ -26,16 +26,16 @@ func openDir(path string) (*os.File, error) {
 }
 
 // Read describes the directory at path, without its size. fs.ErrNotExist: there is none.
-func Read(path string) (muster.VolumeDirectory, error) {
+func Read(path string) (model.VolumeDirectory, error) {
 	dir, err := openDir(path)
 	if err != nil {
-		return muster.VolumeDirectory{}, err
+		return model.VolumeDirectory{}, err
 	}
 	defer dir.Close()
 	return describe(dir)
 }
 
-func describe(dir *os.File) (d muster.VolumeDirectory, err error) {
+func describe(dir *os.File) (d model.VolumeDirectory, err error) {
 	d.Name = filepath.Base(dir.Name())
 	if d.ID, err = readID(dir); d.ID != "" || err != nil {
 		return d, err
@@ -53,7 +53,7 @@ func readID(dir *os.File) (string, error) {
 	for _, name := range attributes() {
 		n, err := unix.Fgetxattr(int(dir.Fd()), name, value[:])
 		switch {
-		case err == nil && muster.IsVolumeID(string(value[:n])):
+		case err == nil && model.IsVolumeID(string(value[:n])):
 			return string(value[:n]), nil
 		case err != nil && !isUnsupported(err) && !errors.Is(err, unix.ENODATA) && !errors.Is(err, unix.ERANGE):
 			return "", fmt.Errorf("read the id of %s: %w", dir.Name(), err)
@@ -83,10 +83,10 @@ func Create(path string) error {
 
 // Mark gives the directory at path a random id unless it has one, and describes it afterwards. An empty directory gets
 // one only if mayBeEmpty is set. fs.ErrNotExist: there is no directory.
-func Mark(path string, mayBeEmpty bool) (muster.VolumeDirectory, error) {
+func Mark(path string, mayBeEmpty bool) (model.VolumeDirectory, error) {
 	dir, err := openDir(path) // once, so that a mount in between cannot lead the id to another directory
 	if err != nil {
-		return muster.VolumeDirectory{}, err
+		return model.VolumeDirectory{}, err
 	}
 	defer dir.Close()
 	d, err := describe(dir)

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -103,9 +103,9 @@ func TestFeed_InTheServerOfDebian(t *testing.T) {
 	}()
 
 	port, ttl := 80, time.Hour
-	entry := &muster.Registration{Cluster: "prod", Protocol: "http", Service: "a", Address: "10.0.0.1", Port: &port, Priority: 100, TTL: &ttl}
+	entry := &model.Registration{Cluster: "prod", Protocol: "http", Service: "a", Address: "10.0.0.1", Port: &port, Priority: 100, TTL: &ttl}
 	subject := registration.Subject(entry)
-	f.Replace(map[string]*muster.Registration{subject: entry})
+	f.Replace(map[string]*model.Registration{subject: entry})
 	eventually(t, "the entry is published", func() bool { return s.has(subject) })
 	old := strings.HasPrefix(version, "2.9.") || strings.HasPrefix(version, "2.10.")
 	eventually(t, "the feed is up", func() bool { return f.State().Up })

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -107,17 +107,17 @@ func TestCA_IssuesForItsClusterAndKindOfKeyOnly(t *testing.T) {
 	authority, _ := auth.ParseIdentity("muster://" + cluster + "/ca")
 	for name, c := range map[string]struct {
 		wish auth.Wish
-		want muster.Code
+		want model.Code
 	}{
 		"good":            {auth.Wish{Public: p256.Public(), Identity: auth.NodeIdentity(cluster, "n-1")}, ""},
-		"P-384":           {auth.Wish{Public: p384.Public(), Identity: server()}, muster.Invalid},
-		"RSA":             {auth.Wish{Public: ofRSA.Public(), Identity: server()}, muster.Invalid},
-		"no key":          {auth.Wish{Identity: server()}, muster.Invalid},
-		"another cluster": {auth.Wish{Public: p256.Public(), Identity: auth.ServerIdentity("other")}, muster.Internal},
-		"an authority":    {auth.Wish{Public: p256.Public(), Identity: authority}, muster.Internal},
-		"nobody":          {auth.Wish{Public: p256.Public()}, muster.Internal},
+		"P-384":           {auth.Wish{Public: p384.Public(), Identity: server()}, model.Invalid},
+		"RSA":             {auth.Wish{Public: ofRSA.Public(), Identity: server()}, model.Invalid},
+		"no key":          {auth.Wish{Identity: server()}, model.Invalid},
+		"another cluster": {auth.Wish{Public: p256.Public(), Identity: auth.ServerIdentity("other")}, model.Internal},
+		"an authority":    {auth.Wish{Public: p256.Public(), Identity: authority}, model.Internal},
+		"nobody":          {auth.Wish{Public: p256.Public()}, model.Internal},
 	} {
-		if _, err := ca.Issue(c.wish, day(0)); muster.CodeOf(err) != c.want {
+		if _, err := ca.Issue(c.wish, day(0)); model.CodeOf(err) != c.want {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
@@ -165,7 +165,7 @@ func TestRequest_ProvesThatItsSenderHoldsTheKey(t *testing.T) {
 		"garbage":            {in("CERTIFICATE REQUEST", []byte("x")), "cannot be read"},
 		"too much":           {strings.Repeat("x", 5000), "4096"},
 	} {
-		if _, err := auth.ParseRequest(c.text); muster.CodeOf(err) != muster.Invalid || !strings.Contains(err.Error(), c.want) {
+		if _, err := auth.ParseRequest(c.text); model.CodeOf(err) != model.Invalid || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}

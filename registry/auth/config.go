@@ -5,7 +5,7 @@ import (
 	"crypto/x509"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Party is one side of a TLS connection. Its functions are called at each handshake, so their results may change while
@@ -32,7 +32,7 @@ func (p Party) CallServer() *tls.Config {
 }
 
 // CallNode returns the client configuration for one node.
-func (p Party) CallNode(uid muster.NodeUID) *tls.Config {
+func (p Party) CallNode(uid model.NodeUID) *tls.Config {
 	return p.call(func(chain [][]byte) error { return p.Trust().Node(chain, uid, p.now()) })
 }
 

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // uriScheme is the scheme of the identities in certificates.
@@ -19,15 +19,15 @@ const ServerName = "server.muster.internal"
 // Identity is invalid.
 type Identity struct {
 	ClusterUID string
-	role       string         // "server", "node" or "ca"
-	Node       muster.NodeUID // only for a node
+	role       string        // "server", "node" or "ca"
+	Node       model.NodeUID // only for a node
 }
 
 // ServerIdentity returns the identity of a cluster's server.
 func ServerIdentity(cluster string) Identity { return Identity{ClusterUID: cluster, role: "server"} }
 
 // NodeIdentity returns the identity of a node.
-func NodeIdentity(cluster string, uid muster.NodeUID) Identity {
+func NodeIdentity(cluster string, uid model.NodeUID) Identity {
 	return Identity{ClusterUID: cluster, role: "node", Node: uid}
 }
 
@@ -66,7 +66,7 @@ func ParseIdentity(text string) (Identity, bool) {
 	if !ok || !isPlain(uid) {
 		return Identity{}, false
 	}
-	return NodeIdentity(cluster, muster.NodeUID(uid)), true
+	return NodeIdentity(cluster, model.NodeUID(uid)), true
 }
 
 // isPlain reports whether a text can be a uid, which needs no escaping in a URI.

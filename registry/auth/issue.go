@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -33,10 +33,10 @@ type Wish struct {
 // minutes in the past.
 func (ca *CA) Issue(w Wish, now time.Time) (*x509.Certificate, error) {
 	if !isP256(w.Public) {
-		return nil, muster.InvalidField("csr", "the key is not ECDSA on P-256")
+		return nil, model.InvalidField("csr", "the key is not ECDSA on P-256")
 	}
 	if w.Identity.ClusterUID != ca.cluster || !w.Identity.IsServer() && !w.Identity.IsNode() {
-		return nil, muster.Errorf(muster.Internal,
+		return nil, model.Errorf(model.Internal,
 			"the certificate authority of cluster %s issues no certificates for %s", ca.cluster, w.Identity)
 	}
 	template := &x509.Certificate{
@@ -81,22 +81,22 @@ func NewRequest(key *ecdsa.PrivateKey) (string, error) {
 // ParseRequest returns the public key of a certificate request. INVALID, field csr: it is malformed, not signed with
 // its own key, or the key is not ECDSA on P-256.
 func ParseRequest(text string) (crypto.PublicKey, error) {
-	if len(text) > muster.MaxCSRBytes {
-		return nil, muster.InvalidField("csr", "it has %d bytes, at most %d are allowed", len(text), muster.MaxCSRBytes)
+	if len(text) > model.MaxCSRBytes {
+		return nil, model.InvalidField("csr", "it has %d bytes, at most %d are allowed", len(text), model.MaxCSRBytes)
 	}
 	block, _ := pem.Decode([]byte(text))
 	if block == nil || block.Type != requestType {
-		return nil, muster.InvalidField("csr", "it is not a certificate request in PEM")
+		return nil, model.InvalidField("csr", "it is not a certificate request in PEM")
 	}
 	request, err := x509.ParseCertificateRequest(block.Bytes)
 	if err != nil {
-		return nil, muster.InvalidField("csr", "it cannot be read as a certificate request")
+		return nil, model.InvalidField("csr", "it cannot be read as a certificate request")
 	}
 	if !isP256(request.PublicKey) {
-		return nil, muster.InvalidField("csr", "the key is not ECDSA on P-256")
+		return nil, model.InvalidField("csr", "the key is not ECDSA on P-256")
 	}
 	if err := request.CheckSignature(); err != nil {
-		return nil, muster.InvalidField("csr", "the request is not signed with its own key")
+		return nil, model.InvalidField("csr", "the request is not signed with its own key")
 	}
 	return request.PublicKey, nil
 }

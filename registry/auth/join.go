@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // DefaultPort is the port of the server if a join text contains none.
@@ -34,7 +34,7 @@ func (t JoinToken) Text() string {
 func ParseJoinToken(text string) (JoinToken, error) {
 	text = strings.TrimSpace(text)
 	if strings.HasPrefix(text, keyPrefix) {
-		return JoinToken{}, muster.Errorf(muster.Unauthenticated,
+		return JoinToken{}, model.Errorf(model.Unauthenticated,
 			"this is an access key, not a join token: create a token with muster token create")
 	}
 	id, words, err := open(text, joinPrefix, aJoinToken)
@@ -77,7 +77,7 @@ var hostForm = regexp.MustCompile(`^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,251}[A-Za-z0-
 func ParseJoin(text string) (Join, error) {
 	token, place, ok := strings.Cut(strings.TrimSpace(text), "@")
 	if !ok || place == "" {
-		return Join{}, muster.InvalidField("join",
+		return Join{}, model.InvalidField("join",
 			"the address of the server is missing: write TOKEN@HOST or TOKEN@HOST:PORT")
 	}
 	t, err := ParseJoinToken(token)
@@ -102,7 +102,7 @@ func parsePlace(place string) (string, int, error) {
 	} else if h, p, err := net.SplitHostPort(place); err == nil {
 		n, err := strconv.ParseUint(p, 10, 16)
 		if err != nil || n == 0 {
-			return "", 0, muster.InvalidField("join", "invalid port %q: write TOKEN@HOST:PORT", muster.Printable(p, 20))
+			return "", 0, model.InvalidField("join", "invalid port %q: write TOKEN@HOST:PORT", model.Printable(p, 20))
 		}
 		host, port = h, int(n)
 	}
@@ -113,8 +113,8 @@ func parsePlace(place string) (string, int, error) {
 }
 
 func noHost(text string) error {
-	return muster.InvalidField("join",
-		"%q is not a host: write TOKEN@HOST with a name or an IP address, without https://", muster.Printable(text, 80))
+	return model.InvalidField("join",
+		"%q is not a host: write TOKEN@HOST with a name or an IP address, without https://", model.Printable(text, 80))
 }
 
 // isHost reports whether a text is an IP address or a DNS name.

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // keyPrefix and joinPrefix begin the texts of keys and tokens. Secret scanners can find them with
@@ -34,7 +34,7 @@ func (k Key) Text() string { return sealed(keyPrefix + k.ID + "_" + encode(k.Sec
 func ParseKey(text string) (Key, error) {
 	text = strings.TrimSpace(text)
 	if strings.HasPrefix(text, joinPrefix) {
-		return Key{}, muster.Errorf(muster.Unauthenticated,
+		return Key{}, model.Errorf(model.Unauthenticated,
 			"this is a join token, not an access key: use it on a new node, with muster agent --join TOKEN@HOST")
 	}
 	id, words, err := open(text, keyPrefix, anAccessKey)
@@ -51,7 +51,7 @@ func ParseKey(text string) (Key, error) {
 // open verifies a sealed text. It returns the id and the rest after it.
 func open(text, prefix, what string) (id, rest string, err error) {
 	if !strings.HasPrefix(text, prefix) || len(text) > maxText {
-		return "", "", muster.Errorf(muster.Unauthenticated, "this is not %s: it must begin with %s", what, prefix)
+		return "", "", model.Errorf(model.Unauthenticated, "this is not %s: it must begin with %s", what, prefix)
 	}
 	body, ok := unseal(text)
 	if !ok {
@@ -66,6 +66,6 @@ func open(text, prefix, what string) (id, rest string, err error) {
 
 // damaged returns the error for a text with the right prefix and a wrong checksum or format.
 func damaged(what string) error {
-	return muster.Errorf(muster.Unauthenticated,
+	return model.Errorf(model.Unauthenticated,
 		"this is %s with a typo or missing characters: copy the whole text again", what)
 }

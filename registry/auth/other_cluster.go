@@ -3,14 +3,14 @@ package auth
 import (
 	"errors"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // otherClusterDetail marks an UNAUTHENTICATED error in its details, which the API returns as extensions.
 const otherClusterDetail = "otherCluster"
 
 // ErrUnknownKey returns the UNAUTHENTICATED error for a key that is not in the server's database.
-func ErrUnknownKey() *muster.Error {
+func ErrUnknownKey() *model.Error {
 	return ofOtherCluster("the server does not know this key: it belongs to another cluster, or its secret was replaced; sign in with a key of this cluster")
 }
 
@@ -18,10 +18,10 @@ func ErrUnknownKey() *muster.Error {
 // the server does not know the key, or its certificate is another cluster's. A wrong or outdated database at the server
 // is one cause. It is false for a key that was revoked or has expired.
 func IsOtherCluster(err error) bool {
-	e, ok := errors.AsType[*muster.Error](err)
-	return ok && e.Code == muster.Unauthenticated && e.Details[otherClusterDetail] == true
+	e, ok := errors.AsType[*model.Error](err)
+	return ok && e.Code == model.Unauthenticated && e.Details[otherClusterDetail] == true
 }
 
-func ofOtherCluster(message string) *muster.Error {
-	return &muster.Error{Code: muster.Unauthenticated, Message: message, Details: map[string]any{otherClusterDetail: true}}
+func ofOtherCluster(message string) *model.Error {
+	return &model.Error{Code: model.Unauthenticated, Message: message, Details: map[string]any{otherClusterDetail: true}}
 }

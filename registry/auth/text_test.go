@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -63,7 +63,7 @@ func TestParseKey_Refuses(t *testing.T) {
 		"sealed, odd id":    {sealed("muster_K 1_" + good[11:54]), "typo"},
 	} {
 		_, err := auth.ParseKey(c.text)
-		if muster.CodeOf(err) != muster.Unauthenticated || !strings.Contains(err.Error(), c.want) {
+		if model.CodeOf(err) != model.Unauthenticated || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 		if len(c.text) > 12 && strings.Contains(fmt.Sprintf("%v %+v", err, err), c.text[11:]) {
@@ -177,7 +177,7 @@ func TestParseJoinToken_Refuses(t *testing.T) {
 			}
 			continue
 		}
-		if muster.CodeOf(err) != muster.Unauthenticated || !strings.Contains(err.Error(), c.want) {
+		if model.CodeOf(err) != model.Unauthenticated || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
@@ -207,11 +207,11 @@ func TestParseJoin(t *testing.T) {
 		"two places": token.Text() + "@h@i", "a word for a port": token.Text() + "@h:http", "no host": token.Text() + "@:9000",
 		"half a bracket": token.Text() + "@[::1", "an odd zone": token.Text() + "@::1%]",
 	} {
-		if _, err := auth.ParseJoin(text); muster.CodeOf(err) != muster.Invalid || strings.Contains(text, "/") && !strings.Contains(err.Error(), "without https://") {
+		if _, err := auth.ParseJoin(text); model.CodeOf(err) != model.Invalid || strings.Contains(text, "/") && !strings.Contains(err.Error(), "without https://") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, err := auth.ParseJoin("x@h"); muster.CodeOf(err) != muster.Unauthenticated {
+	if _, err := auth.ParseJoin("x@h"); model.CodeOf(err) != model.Unauthenticated {
 		t.Errorf("no token: %v", err)
 	}
 }
@@ -225,7 +225,7 @@ func FuzzParseKey(f *testing.F) {
 		if err == nil && k.Text() != strings.TrimSpace(text) {
 			t.Errorf("%q was read as %q", text, k.Text())
 		}
-		if err != nil && muster.CodeOf(err) != muster.Unauthenticated {
+		if err != nil && model.CodeOf(err) != model.Unauthenticated {
 			t.Errorf("%q: %v", text, err)
 		}
 		// Whatever follows the prefix, with a checksum that fits.

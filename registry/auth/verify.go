@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Trust contains the certificate authorities that one side of a connection trusts: those of a cluster, or the one with
@@ -41,20 +41,20 @@ func (t Trust) Server(raw [][]byte, now time.Time) (Identity, error) {
 	case err != nil:
 		return Identity{}, err
 	case !who.IsServer():
-		return Identity{}, muster.Errorf(muster.Unauthenticated,
+		return Identity{}, model.Errorf(model.Unauthenticated,
 			"the certificate at this address belongs to %s, not to the server: check the address", who)
 	}
 	return who, nil
 }
 
 // Node verifies that this node presented the chain. Otherwise it returns UNAUTHENTICATED.
-func (t Trust) Node(raw [][]byte, uid muster.NodeUID, now time.Time) error {
+func (t Trust) Node(raw [][]byte, uid model.NodeUID, now time.Time) error {
 	who, err := t.verify(raw, now)
 	if err != nil {
 		return err
 	}
 	if !who.IsNode() || who.Node != uid {
-		return muster.Errorf(muster.Unauthenticated, "the certificate there belongs to %s, not to node %s", who, uid)
+		return model.Errorf(model.Unauthenticated, "the certificate there belongs to %s, not to node %s", who, uid)
 	}
 	return nil
 }
@@ -94,17 +94,17 @@ const maxChain = 2 + 2*maxGenerations
 
 func parseChain(raw [][]byte) ([]*x509.Certificate, error) {
 	if len(raw) == 0 {
-		return nil, muster.Errorf(muster.Unauthenticated, "the other side presented no certificate")
+		return nil, model.Errorf(model.Unauthenticated, "the other side presented no certificate")
 	}
 	if len(raw) > maxChain {
-		return nil, muster.Errorf(muster.Unauthenticated,
+		return nil, model.Errorf(model.Unauthenticated,
 			"the other side presented %d certificates, at most %d are accepted", len(raw), maxChain)
 	}
 	chain := make([]*x509.Certificate, len(raw))
 	for i, der := range raw {
 		c, err := x509.ParseCertificate(der)
 		if err != nil {
-			return nil, muster.Errorf(muster.Unauthenticated, "the presented certificate cannot be read: %w", err)
+			return nil, model.Errorf(model.Unauthenticated, "the presented certificate cannot be read: %w", err)
 		}
 		chain[i] = c
 	}
@@ -139,7 +139,7 @@ func pool(certificates []*x509.Certificate) *x509.CertPool {
 func distrust(err error, leaf *x509.Certificate, now time.Time) error {
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
 	if ok && invalid.Reason == x509.Expired {
-		return muster.Errorf(muster.Unauthenticated,
+		return model.Errorf(model.Unauthenticated,
 			"the certificate is valid from %s to %s, and the time here is %s: compare the clocks of both machines",
 			stamp(leaf.NotBefore), stamp(leaf.NotAfter), stamp(now))
 	}
@@ -148,7 +148,7 @@ func distrust(err error, leaf *x509.Certificate, now time.Time) error {
 	return e
 }
 
-func stranger() *muster.Error {
+func stranger() *model.Error {
 	return ofOtherCluster(
 		"the certificate at this address is not from the trusted cluster: the connection may be intercepted, or the server was reinstalled; nothing was sent to it")
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -51,7 +51,7 @@ func TestTrust_Server(t *testing.T) {
 				}
 				continue
 			}
-			if muster.CodeOf(err) != muster.Unauthenticated || !strings.Contains(err.Error(), c.want) {
+			if model.CodeOf(err) != model.Unauthenticated || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%s: %v, want %q", name, err, c.want)
 			}
 		}
@@ -81,7 +81,7 @@ func TestTrust_Node(t *testing.T) {
 		"expired":      trust.Node(first, "n-1", day(31)),
 		"a stranger":   trust.Node(chain(t, newCA(t, day(0)), auth.NodeIdentity(cluster, "n-1"), day(0)), "n-1", day(1)),
 	} {
-		if muster.CodeOf(err) != muster.Unauthenticated {
+		if model.CodeOf(err) != model.Unauthenticated {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -12,9 +12,9 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/internal/oci"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Pauses between the attempts of a download, and the time without data after which it reconnects.
@@ -30,28 +30,28 @@ type interrupted struct{ error }
 func (i *interrupted) Unwrap() error { return i.error }
 
 // fetch stages and verifies a layer.
-func (a *adding) fetch(ctx context.Context, digest string, blob oci.Blob) (muster.ImageLayer, error) {
+func (a *adding) fetch(ctx context.Context, digest string, blob oci.Blob) (model.ImageLayer, error) {
 	if err := ctx.Err(); err != nil {
-		return muster.ImageLayer{}, err
+		return model.ImageLayer{}, err
 	}
 	// The next attempt finds this file, and verifies it again.
 	part, err := os.OpenFile(a.stagedPath(digest, partSuffix), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return muster.ImageLayer{}, err
+		return model.ImageLayer{}, err
 	}
 	defer part.Close()
 	had, err := part.Seek(0, io.SeekEnd)
 	if err != nil {
-		return muster.ImageLayer{}, err
+		return model.ImageLayer{}, err
 	}
 	err = a.download(ctx, part, digest, blob)
-	if muster.CodeOf(err) == muster.Invalid && had > 0 { // a crash may have damaged the earlier part
+	if model.CodeOf(err) == model.Invalid && had > 0 { // a crash may have damaged the earlier part
 		if err = part.Truncate(0); err == nil {
 			err = a.download(ctx, part, digest, blob)
 		}
 	}
 	if err != nil {
-		return muster.ImageLayer{}, err
+		return model.ImageLayer{}, err
 	}
 	return a.verify(ctx, part, digest)
 }
@@ -74,7 +74,7 @@ func (a *adding) download(ctx context.Context, part *os.File, digest string, blo
 		case !again:
 			return err
 		case time.Since(since) > a.o.Patience:
-			return &interrupted{muster.Errorf(muster.Unavailable, "%v; pull again to resume", err)}
+			return &interrupted{model.Errorf(model.Unavailable, "%v; pull again to resume", err)}
 		}
 		a.report(digest, size, broken.error)
 		select {
@@ -97,7 +97,7 @@ func (a *adding) more(ctx context.Context, part *os.File, digest string, blob oc
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	body, start, err := a.image.Open(ctx, blob, size)
-	if muster.CodeOf(err) == muster.Unavailable {
+	if model.CodeOf(err) == model.Unavailable {
 		return size, &interrupted{err}
 	}
 	if err != nil {
@@ -123,7 +123,7 @@ func (a *adding) more(ctx context.Context, part *os.File, digest string, blob oc
 			ended = fmt.Errorf("no data for %s", stall)
 		}
 		if err == nil && ended != nil {
-			err = &interrupted{muster.Errorf(muster.Unavailable,
+			err = &interrupted{model.Errorf(model.Unavailable,
 				"the download of a layer ended after %d of %d bytes: %v", size, blob.Size, ended)}
 		}
 	}
@@ -145,12 +145,12 @@ func sameDigest(got, want string) error {
 	if got == want {
 		return nil
 	}
-	return muster.Errorf(muster.Invalid, "the layer %s is damaged: its content has the digest %s; "+
+	return model.Errorf(model.Invalid, "the layer %s is damaged: its content has the digest %s; "+
 		"push or save the image again", want, got)
 }
 
 // verify creates the file of a layer from its blob, and checks it as nodes will.
-func (a *adding) verify(ctx context.Context, part *os.File, digest string) (layer muster.ImageLayer, err error) {
+func (a *adding) verify(ctx context.Context, part *os.File, digest string) (layer model.ImageLayer, err error) {
 	f, err := a.compressed(part, a.stagedPath(digest, layerSuffix))
 	if err != nil {
 		return layer, err
@@ -164,12 +164,12 @@ func (a *adding) verify(ctx context.Context, part *os.File, digest string) (laye
 	limits.Size = a.packed
 	made, err := archive.CheckLayer(ctx, io.NewSectionReader(f, 0, info.Size()), limits)
 	if err != nil {
-		return layer, fmt.Errorf("layer %s: %w", muster.ShortDigest(digest), err)
+		return layer, fmt.Errorf("layer %s: %w", model.ShortDigest(digest), err)
 	}
 	if err := sameDigest(made.Digest, digest); err != nil {
 		return layer, err
 	}
-	layer = muster.ImageLayer{Digest: digest, Size: info.Size(), Systemd: made.Boot}
+	layer = model.ImageLayer{Digest: digest, Size: info.Size(), Systemd: made.Boot}
 	layer.Unpacked, layer.Entries = made.Unpacked, made.Entries
 	return layer, f.Sync()
 }

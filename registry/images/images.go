@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
 )
 
 // The defaults of Options.
@@ -52,10 +52,10 @@ type Store struct {
 	o     Options
 	slots chan struct{}
 
-	mu        sync.Mutex                       // held while an archive is published or deleted
-	held      map[string]int                   // number of unreleased Archives by digest, which Sweep does not delete
-	manifests map[string]*muster.ImageManifest // of all OCI images by digest; nil: damaged
-	staging   map[string]chan struct{}         // OCI images that are being added; closed at the end
+	mu        sync.Mutex                      // held while an archive is published or deleted
+	held      map[string]int                  // number of unreleased Archives by digest, which Sweep does not delete
+	manifests map[string]*model.ImageManifest // of all OCI images by digest; nil: damaged
+	staging   map[string]chan struct{}        // OCI images that are being added; closed at the end
 }
 
 // Open creates the directory if it is missing, and deletes unfinished files of a crash.
@@ -70,7 +70,7 @@ func Open(o Options) (*Store, error) {
 		o.Patience = 2 * time.Minute
 	}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
-		return nil, muster.Errorf(muster.Invalid, "cannot create the image directory: %w", err)
+		return nil, model.Errorf(model.Invalid, "cannot create the image directory: %w", err)
 	}
 	left, err := filepath.Glob(filepath.Join(o.Dir, partial+"*"))
 	if err != nil {
@@ -85,7 +85,7 @@ func Open(o Options) (*Store, error) {
 		o:         o,
 		slots:     make(chan struct{}, o.Parallel),
 		held:      map[string]int{},
-		manifests: map[string]*muster.ImageManifest{},
+		manifests: map[string]*model.ImageManifest{},
 		staging:   map[string]chan struct{}{},
 	}
 	return s, s.loadManifests()
@@ -105,7 +105,7 @@ type Archive struct {
 	archive.Summary
 	Size int64 // size of the stored file in bytes
 	// Manifest describes an OCI image. Then only Digest of the other fields is set.
-	Manifest *muster.ImageManifest
+	Manifest *model.ImageManifest
 	release  func()
 }
 
@@ -113,11 +113,11 @@ type Archive struct {
 func (a *Archive) Release() { a.release() }
 
 // Image returns the image of the archive, without name and source.
-func (a *Archive) Image() muster.Image {
+func (a *Archive) Image() model.Image {
 	if a.Manifest != nil {
 		return a.Manifest.Image()
 	}
-	return muster.Image{Digest: a.Digest, Size: a.Size, UnpackedSize: a.Unpacked, Entries: a.Entries, Boot: a.Boot}
+	return model.Image{Digest: a.Digest, Size: a.Size, UnpackedSize: a.Unpacked, Entries: a.Entries, Boot: a.Boot}
 }
 
 // Import stores an archive with a file tree, an OCI layout or the result of docker save. It may be compressed with gzip
@@ -128,7 +128,7 @@ func (s *Store) Import(ctx context.Context, from io.Reader, whole func() error) 
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
 	case <-ctx.Done():
-		return nil, muster.Errorf(muster.Unavailable,
+		return nil, model.Errorf(model.Unavailable,
 			"the import waited too long for other imports to finish: try again: %w", ctx.Err())
 	}
 	f, err := os.CreateTemp(s.o.Dir, partial)
@@ -196,23 +196,23 @@ func (s *Store) release(digests ...string) {
 func (s *Store) failed(err error) error {
 	if refused, ok := errors.AsType[*archive.Refused](err); ok {
 		if refused.Large {
-			return &muster.Error{Code: muster.Limit, Message: refused.Error(), Err: err, Details: map[string]any{"limit": "image"}}
+			return &model.Error{Code: model.Limit, Message: refused.Error(), Err: err, Details: map[string]any{"limit": "image"}}
 		}
-		return muster.Errorf(muster.Invalid, "%w", err)
+		return model.Errorf(model.Invalid, "%w", err)
 	}
-	if known, ok := errors.AsType[*muster.Error](err); ok {
+	if known, ok := errors.AsType[*model.Error](err); ok {
 		return known
 	}
 	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
-		return muster.Errorf(muster.Unavailable,
+		return model.Errorf(model.Unavailable,
 			"the disk of the image directory %s is full: free some space there, then import again: %w", s.o.Dir, err)
 	}
-	return muster.Errorf(muster.Unavailable, "the image was not imported: %w; try again", err)
+	return model.Errorf(model.Unavailable, "the image was not imported: %w; try again", err)
 }
 
 // Open opens the archive, manifest or layer with this digest. It returns NOT_FOUND when there is none.
 func (s *Store) Open(digest string) (*os.File, error) {
-	if err := muster.CheckDigest("digest", digest); err != nil {
+	if err := model.CheckDigest("digest", digest); err != nil {
 		return nil, err
 	}
 	f, err := os.Open(s.file(digest, suffix))
@@ -222,7 +222,7 @@ func (s *Store) Open(digest string) (*os.File, error) {
 		}
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, muster.Errorf(muster.NotFound,
+		return nil, model.Errorf(model.NotFound,
 			"the server has no archive with the digest %s: it was removed; import or pull the image again", digest)
 	}
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/archive"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/images"
 )
 
@@ -118,7 +118,7 @@ func TestStore_KeepsAnArchiveOnce(t *testing.T) {
 	if removed, err := s.Sweep(none); err != nil || len(removed) != 1 {
 		t.Errorf("not needed, %v was removed, %v", removed, err)
 	}
-	if _, err := s.Open(kept[0].Digest); muster.CodeOf(err) != muster.NotFound {
+	if _, err := s.Open(kept[0].Digest); model.CodeOf(err) != model.NotFound {
 		t.Errorf("after that it opens with %v", err)
 	}
 }
@@ -158,21 +158,21 @@ func TestStore_WhatFailsLeavesNothing(t *testing.T) {
 		check   error
 		limits  archive.Limits
 		reserve int64
-		code    muster.Code
+		code    model.Code
 		message string
 	}{
-		"an archive with a bad entry":   {bytes.NewReader(tree(t, "../a", 10)), nil, archive.Limits{}, 0, muster.Invalid, `the entry "../a" of the archive leads out`},
-		"one that is too large":         {bytes.NewReader(whole), nil, archive.Limits{Unpacked: 1000}, 0, muster.Limit, `the entry "content" of the archive has 100000 bytes`},
-		"one that breaks off":           {io.MultiReader(bytes.NewReader(whole[:50_000]), broken{cut}), nil, archive.Limits{}, 0, muster.Unavailable, "the cable is cut"},
-		"half of one":                   {bytes.NewReader(whole[:50_000]), nil, archive.Limits{}, 0, muster.Invalid, "ends in the middle"},
-		"one that arrived as another":   {bytes.NewReader(whole), muster.Errorf(muster.Invalid, "another checksum"), archive.Limits{}, 0, muster.Invalid, "another checksum"},
-		"one that needs the last bytes": {bytes.NewReader(whole), nil, archive.Limits{}, 1 << 60, muster.Unavailable, "for the database: free some space"},
+		"an archive with a bad entry":   {bytes.NewReader(tree(t, "../a", 10)), nil, archive.Limits{}, 0, model.Invalid, `the entry "../a" of the archive leads out`},
+		"one that is too large":         {bytes.NewReader(whole), nil, archive.Limits{Unpacked: 1000}, 0, model.Limit, `the entry "content" of the archive has 100000 bytes`},
+		"one that breaks off":           {io.MultiReader(bytes.NewReader(whole[:50_000]), broken{cut}), nil, archive.Limits{}, 0, model.Unavailable, "the cable is cut"},
+		"half of one":                   {bytes.NewReader(whole[:50_000]), nil, archive.Limits{}, 0, model.Invalid, "ends in the middle"},
+		"one that arrived as another":   {bytes.NewReader(whole), model.Errorf(model.Invalid, "another checksum"), archive.Limits{}, 0, model.Invalid, "another checksum"},
+		"one that needs the last bytes": {bytes.NewReader(whole), nil, archive.Limits{}, 1 << 60, model.Unavailable, "for the database: free some space"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "images")
 			s := open(t, images.Options{Dir: dir, Limits: c.limits, Reserve: c.reserve})
 			_, err := s.Import(t.Context(), c.from, func() error { return c.check })
-			if muster.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.message) {
+			if model.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.message) {
 				t.Errorf("%v, want %s that says %q", err, c.code, c.message)
 			}
 			if got := names(t, dir); got != "" {
@@ -206,7 +206,7 @@ func TestStore_AFullDiskLeavesNothing(t *testing.T) {
 	s := open(t, images.Options{Dir: filepath.Join(dir, "images"), Reserve: 1})
 	before := free()
 	_, err := s.Import(t.Context(), bytes.NewReader(tree(t, "a", 20<<20)), nil)
-	if muster.CodeOf(err) != muster.Unavailable || !strings.Contains(err.Error(), "free some space") {
+	if model.CodeOf(err) != model.Unavailable || !strings.Contains(err.Error(), "free some space") {
 		t.Errorf("20 MB on a disk of 8: %v", err)
 	}
 	if got := names(t, filepath.Join(dir, "images")); got != "" || free() != before {
@@ -220,7 +220,7 @@ func TestStore_AFullDiskLeavesNothing(t *testing.T) {
 	// With a reserve, it ends before the disk is full.
 	s = open(t, images.Options{Dir: filepath.Join(dir, "images"), Reserve: 4 << 20})
 	_, err = s.Import(t.Context(), bytes.NewReader(tree(t, "a", 20<<20)), nil)
-	if muster.CodeOf(err) != muster.Unavailable || !strings.Contains(err.Error(), "for the database") {
+	if model.CodeOf(err) != model.Unavailable || !strings.Contains(err.Error(), "for the database") {
 		t.Errorf("20 MB on a disk of 8 with a reserve of 4: %v", err)
 	}
 }
@@ -240,7 +240,7 @@ func TestOpen_RemovesWhatACrashLeft(t *testing.T) {
 		t.Errorf("a file of somebody else's: %v, %v", removed, err)
 	}
 	for _, digest := range []string{"", "sha256:", "../../etc/passwd", "sha256:../" + strings.Repeat("a", 61)} {
-		if _, err := s.Open(digest); muster.CodeOf(err) != muster.Invalid {
+		if _, err := s.Open(digest); model.CodeOf(err) != model.Invalid {
 			t.Errorf("open %q: %v", digest, err)
 		}
 	}
@@ -257,11 +257,11 @@ func TestStore_WaitsForATurn(t *testing.T) {
 	<-begun
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := s.Import(ctx, bytes.NewReader(tree(t, "a", 10)), nil); muster.CodeOf(err) != muster.Unavailable {
+	if _, err := s.Import(ctx, bytes.NewReader(tree(t, "a", 10)), nil); model.CodeOf(err) != model.Unavailable {
 		t.Errorf("a second one at a time: %v", err)
 	}
 	close(end)
-	if err := <-done; muster.CodeOf(err) != muster.Invalid {
+	if err := <-done; model.CodeOf(err) != model.Invalid {
 		t.Error(err)
 	}
 	if a, err := s.Import(t.Context(), bytes.NewReader(tree(t, "a", 10)), nil); err != nil {

@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/oci"
 	"github.com/muster-cloud/muster/internal/replace"
+	"github.com/muster-cloud/muster/model"
 )
 
 // parallelLayers is the number of layers of an image that are fetched at the same time.
@@ -32,7 +32,7 @@ type adding struct {
 	holds    []string // digests to release
 
 	state   sync.Mutex
-	layers  map[string]muster.ImageLayer // verified, in the store or staged
+	layers  map[string]model.ImageLayer // verified, in the store or staged
 	arrived map[string]int64
 	total   int64
 }
@@ -53,7 +53,7 @@ func (s *Store) Add(ctx context.Context, img *oci.Image, progress Progress) (_ *
 		image:    img,
 		dir:      s.stagingDir(img.Digest),
 		progress: progress,
-		layers:   map[string]muster.ImageLayer{},
+		layers:   map[string]model.ImageLayer{},
 		arrived:  map[string]int64{},
 	}
 	defer func() {
@@ -175,7 +175,7 @@ func (a *adding) missing() (map[string]oci.Blob, error) {
 // their blobs.
 func (a *adding) checkLimits() error {
 	for _, p := range a.image.Platforms {
-		var sum muster.ImageLayer
+		var sum model.ImageLayer
 		for n, l := range p.Layers {
 			known, ok := a.layers[l.Digest]
 			if !ok {
@@ -208,15 +208,15 @@ func (a *adding) report(digest string, bytes int64, problem error) {
 }
 
 // manifest returns the manifest of the image, with the other platforms that the store has of it.
-func (a *adding) manifest(before *muster.ImageManifest) *muster.ImageManifest {
-	m := &muster.ImageManifest{Digest: a.image.Digest}
+func (a *adding) manifest(before *model.ImageManifest) *model.ImageManifest {
+	m := &model.ImageManifest{Digest: a.image.Digest}
 	for _, fetched := range a.image.Platforms {
 		p, systemd := fetched.ImagePlatform, false
 		p.Layers = slices.Clone(p.Layers)
 		for n, l := range p.Layers {
 			p.Layers[n], systemd = a.layers[l.Digest], systemd || a.layers[l.Digest].Systemd
 		}
-		p.Boot = systemd && muster.IsSystemd(p.Config.Run(nil, nil))
+		p.Boot = systemd && model.IsSystemd(p.Config.Run(nil, nil))
 		m.Platforms = append(m.Platforms, p)
 	}
 	if before != nil {
@@ -230,7 +230,7 @@ func (a *adding) manifest(before *muster.ImageManifest) *muster.ImageManifest {
 }
 
 // commit moves the staged layers into the store, writes the manifest, and holds the image.
-func (a *adding) commit() (*muster.ImageManifest, error) {
+func (a *adding) commit() (*model.ImageManifest, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	stored := a.storedLocked()

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/images"
 )
 
@@ -39,7 +39,7 @@ func TestAdd_AppliesTheLimitsToTheSum(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = importLayers(t, s, layer(1), layer(2))
-		if muster.CodeOf(err) != muster.Limit || !strings.Contains(err.Error(), "together") || !strings.Contains(err.Error(), flag) {
+		if model.CodeOf(err) != model.Limit || !strings.Contains(err.Error(), "together") || !strings.Contains(err.Error(), flag) {
 			t.Errorf("%s: %v", flag, err)
 		}
 		if left, _ := os.ReadDir(dir); len(left) != 2 {

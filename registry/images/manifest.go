@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/scrub"
+	"github.com/muster-cloud/muster/model"
 )
 
 // loadManifests reads the manifests of all OCI images. A damaged manifest is nil.
@@ -17,7 +17,7 @@ func (s *Store) loadManifests() error {
 		if !ok {
 			continue
 		}
-		var m *muster.ImageManifest
+		var m *model.ImageManifest
 		if text, err := os.ReadFile(s.file(digest, manifestSuffix)); err == nil {
 			m, _ = decodeManifest(digest, text)
 		}
@@ -27,8 +27,8 @@ func (s *Store) loadManifests() error {
 }
 
 // storedLocked returns the layers of all OCI images by digest.
-func (s *Store) storedLocked() map[string]muster.ImageLayer {
-	layers := map[string]muster.ImageLayer{}
+func (s *Store) storedLocked() map[string]model.ImageLayer {
+	layers := map[string]model.ImageLayer{}
 	for _, m := range s.manifests {
 		if m == nil {
 			continue
@@ -41,7 +41,7 @@ func (s *Store) storedLocked() map[string]muster.ImageLayer {
 }
 
 // intact reports whether the file of a layer exists with its size.
-func (s *Store) intact(l muster.ImageLayer) bool {
+func (s *Store) intact(l model.ImageLayer) bool {
 	info, err := os.Stat(s.file(l.Digest, layerSuffix))
 	return err == nil && info.Size() == l.Size
 }
@@ -84,5 +84,5 @@ func hexOf(digest string) string { return strings.TrimPrefix(digest, prefix) }
 // digestIn returns the digest in the name of a file with a suffix.
 func digestIn(name, suffix string) (string, bool) {
 	hex, ok := strings.CutSuffix(name, suffix)
-	return prefix + hex, ok && muster.CheckDigest("digest", prefix+hex) == nil
+	return prefix + hex, ok && model.CheckDigest("digest", prefix+hex) == nil
 }

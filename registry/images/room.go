@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // lookEvery is the number of bytes written between two checks of the free space.
@@ -35,7 +35,7 @@ func (r *roomy) look() error {
 		return err
 	}
 	if free := int64(disk.Bavail) * disk.Bsize; free < r.reserve {
-		return muster.Errorf(muster.Unavailable, "the disk of the image directory has %d MiB free, and imports must leave %d MiB for the database: free some space, then import again", free>>20, r.reserve>>20)
+		return model.Errorf(model.Unavailable, "the disk of the image directory has %d MiB free, and imports must leave %d MiB for the database: free some space, then import again", free>>20, r.reserve>>20)
 	}
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // stagedFor is the time for which an interrupted pull can be resumed.
@@ -60,7 +60,7 @@ func (s *Store) sweepLayersLocked(entries []os.DirEntry, keep map[string]bool) e
 }
 
 // obsoleteLocked reports whether an entry is the directory of a pull that is complete or was not resumed in time.
-func (s *Store) obsoleteLocked(entry os.DirEntry, keep map[string]bool, stored map[string]muster.ImageLayer) bool {
+func (s *Store) obsoleteLocked(entry os.DirEntry, keep map[string]bool, stored map[string]model.ImageLayer) bool {
 	hex, ok := strings.CutPrefix(entry.Name(), staged)
 	if !ok || s.staging[prefix+hex] != nil {
 		return false
@@ -74,7 +74,7 @@ func (s *Store) obsoleteLocked(entry os.DirEntry, keep map[string]bool, stored m
 
 // downloadsAreStored reports whether the store has every layer in the staging directory of an image. An image in use
 // can lack some: those of another architecture, and damaged ones.
-func (s *Store) downloadsAreStored(image string, stored map[string]muster.ImageLayer) bool {
+func (s *Store) downloadsAreStored(image string, stored map[string]model.ImageLayer) bool {
 	entries, err := os.ReadDir(s.stagingDir(image))
 	for _, entry := range entries {
 		digest, isDownload := digestIn(entry.Name(), partSuffix)

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/archive"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Verify returns an error unless a file of a store has the content that its name promises. It accepts any content for
@@ -57,7 +57,7 @@ func withChecksum(start []byte) []byte {
 	return fmt.Appendf(nil, `%s,"checksum":"%x"}`, start, sha256.Sum256(start))
 }
 
-func encodeManifest(m *muster.ImageManifest) ([]byte, error) {
+func encodeManifest(m *model.ImageManifest) ([]byte, error) {
 	text, err := json.Marshal(m)
 	if err != nil {
 		return nil, err
@@ -66,18 +66,18 @@ func encodeManifest(m *muster.ImageManifest) ([]byte, error) {
 }
 
 // decodeManifest reads the manifest of an image. Earlier versions wrote no checksum; then it checks only the structure.
-func decodeManifest(digest string, text []byte) (*muster.ImageManifest, error) {
+func decodeManifest(digest string, text []byte) (*model.ImageManifest, error) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	if !bytes.HasSuffix(text, []byte(`"}`)) { // it ends with its list of platforms
 		decoder.DisallowUnknownFields()
 	} else if start := text[:max(bytes.LastIndexByte(text, ','), 0)]; !bytes.Equal(text, withChecksum(start)) {
 		return nil, errors.New("it does not match its checksum")
 	}
-	m := &muster.ImageManifest{}
+	m := &model.ImageManifest{}
 	if err := decoder.Decode(m); err != nil {
 		return nil, err
 	}
-	malformed := func(l muster.ImageLayer) bool { return muster.CheckDigest("digest", l.Digest) != nil }
+	malformed := func(l model.ImageLayer) bool { return model.CheckDigest("digest", l.Digest) != nil }
 	if !json.Valid(text) || m.Digest != digest || len(m.Platforms) == 0 || slices.ContainsFunc(m.Layers(), malformed) {
 		return nil, errors.New("it is not a manifest of this image")
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // The defaults of Options.
@@ -48,12 +48,12 @@ func (o Options) WithDefaults() Options {
 func (o Options) Validate() error {
 	o = o.WithDefaults()
 	if o.UnhealthyAfter < o.Interval {
-		return muster.InvalidField("unhealthy-after",
+		return model.InvalidField("unhealthy-after",
 			"%s is shorter than the heartbeat interval %s, so every node would flap; choose a longer one",
 			o.UnhealthyAfter, o.Interval)
 	}
 	if o.PruneAfter <= o.UnhealthyAfter {
-		return muster.InvalidField("prune-after",
+		return model.InvalidField("prune-after",
 			"%s is not longer than unhealthy-after %s; choose a longer one", o.PruneAfter, o.UnhealthyAfter)
 	}
 	return nil
@@ -62,7 +62,7 @@ func (o Options) Validate() error {
 // Observed is the input for the decision about a node. Its durations begin at the node's last heartbeat or at the end
 // of a grace, whichever is later.
 type Observed struct {
-	Status muster.NodeStatus
+	Status model.NodeStatus
 	// Silence is the time since the last heartbeat.
 	Silence time.Duration
 	// PruneSilence is the time since the last heartbeat or the restart of the prune clock, whichever is later.
@@ -77,19 +77,19 @@ type Observed struct {
 // Decision is the new status of a node with its reason. With Keep, the status stays.
 type Decision struct {
 	Keep   bool
-	Status muster.NodeStatus
+	Status model.NodeStatus
 	Reason string
 }
 
 // Decide returns the decision for one node. It prunes no node while the brake holds.
 func (o Options) Decide(n Observed, brake bool) Decision {
 	switch {
-	case n.Status == muster.Unhealthy && n.Silence < o.UnhealthyAfter:
-		return Decision{Status: muster.Healthy, Reason: "heartbeats arrive again"}
-	case n.Status == muster.Healthy && n.Silence >= o.UnhealthyAfter:
-		return Decision{Status: muster.Unhealthy, Reason: fmt.Sprintf("no heartbeat for %s", o.UnhealthyAfter)}
-	case n.Status == muster.Unhealthy && n.Swept && n.PruneSilence >= o.PruneAfter && !brake:
-		return Decision{Status: muster.Pruned, Reason: fmt.Sprintf("no heartbeat for %s", o.PruneAfter)}
+	case n.Status == model.Unhealthy && n.Silence < o.UnhealthyAfter:
+		return Decision{Status: model.Healthy, Reason: "heartbeats arrive again"}
+	case n.Status == model.Healthy && n.Silence >= o.UnhealthyAfter:
+		return Decision{Status: model.Unhealthy, Reason: fmt.Sprintf("no heartbeat for %s", o.UnhealthyAfter)}
+	case n.Status == model.Unhealthy && n.Swept && n.PruneSilence >= o.PruneAfter && !brake:
+		return Decision{Status: model.Pruned, Reason: fmt.Sprintf("no heartbeat for %s", o.PruneAfter)}
 	}
 	return Decision{Keep: true}
 }
@@ -97,7 +97,7 @@ func (o Options) Decide(n Observed, brake bool) Decision {
 // Expires reports whether the node would become UNHEALTHY or be pruned.
 func (o Options) Expires(n Observed) bool {
 	d := o.Decide(n, false)
-	return !d.Keep && d.Status != muster.Healthy
+	return !d.Keep && d.Status != model.Healthy
 }
 
 // Overdue reports whether the brake counts the node as silent.

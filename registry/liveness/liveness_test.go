@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/liveness"
 )
 
@@ -15,20 +15,20 @@ func TestDecide(t *testing.T) {
 	for name, c := range map[string]struct {
 		node  liveness.Observed
 		brake bool
-		want  muster.NodeStatus // "": nothing changes
+		want  model.NodeStatus // "": nothing changes
 	}{
-		"it beats":                             {liveness.Observed{Status: muster.Healthy, Silence: 10 * s}, false, ""},
-		"just within the grace":                {liveness.Observed{Status: muster.Healthy, Silence: 30*s - 1}, false, ""},
-		"the grace is over":                    {liveness.Observed{Status: muster.Healthy, Silence: 30 * s}, false, muster.Unhealthy},
-		"the brake hides nothing":              {liveness.Observed{Status: muster.Healthy, Silence: 30 * s}, true, muster.Unhealthy},
-		"it returned":                          {liveness.Observed{Status: muster.Unhealthy, Silence: s}, false, muster.Healthy},
-		"it returned while the brake holds":    {liveness.Observed{Status: muster.Unhealthy, Silence: s}, true, muster.Healthy},
-		"still silent":                         {liveness.Observed{Status: muster.Unhealthy, Silence: 60 * s, PruneSilence: 60 * s, Swept: true}, false, ""},
-		"silent for too long":                  {liveness.Observed{Status: muster.Unhealthy, Silence: 300 * s, PruneSilence: 300 * s, Swept: true}, false, muster.Pruned},
-		"but no sweep has seen it UNHEALTHY":   {liveness.Observed{Status: muster.Unhealthy, Silence: 300 * s, PruneSilence: 300 * s}, false, ""},
-		"but its prune clock is fresh":         {liveness.Observed{Status: muster.Unhealthy, Silence: 300 * s, PruneSilence: 10 * s, Swept: true}, false, ""},
-		"but the brake holds":                  {liveness.Observed{Status: muster.Unhealthy, Silence: 300 * s, PruneSilence: 300 * s, Swept: true}, true, ""},
-		"healthy is never pruned in one sweep": {liveness.Observed{Status: muster.Healthy, Silence: 900 * s, PruneSilence: 900 * s, Swept: true}, false, muster.Unhealthy},
+		"it beats":                             {liveness.Observed{Status: model.Healthy, Silence: 10 * s}, false, ""},
+		"just within the grace":                {liveness.Observed{Status: model.Healthy, Silence: 30*s - 1}, false, ""},
+		"the grace is over":                    {liveness.Observed{Status: model.Healthy, Silence: 30 * s}, false, model.Unhealthy},
+		"the brake hides nothing":              {liveness.Observed{Status: model.Healthy, Silence: 30 * s}, true, model.Unhealthy},
+		"it returned":                          {liveness.Observed{Status: model.Unhealthy, Silence: s}, false, model.Healthy},
+		"it returned while the brake holds":    {liveness.Observed{Status: model.Unhealthy, Silence: s}, true, model.Healthy},
+		"still silent":                         {liveness.Observed{Status: model.Unhealthy, Silence: 60 * s, PruneSilence: 60 * s, Swept: true}, false, ""},
+		"silent for too long":                  {liveness.Observed{Status: model.Unhealthy, Silence: 300 * s, PruneSilence: 300 * s, Swept: true}, false, model.Pruned},
+		"but no sweep has seen it UNHEALTHY":   {liveness.Observed{Status: model.Unhealthy, Silence: 300 * s, PruneSilence: 300 * s}, false, ""},
+		"but its prune clock is fresh":         {liveness.Observed{Status: model.Unhealthy, Silence: 300 * s, PruneSilence: 10 * s, Swept: true}, false, ""},
+		"but the brake holds":                  {liveness.Observed{Status: model.Unhealthy, Silence: 300 * s, PruneSilence: 300 * s, Swept: true}, true, ""},
+		"healthy is never pruned in one sweep": {liveness.Observed{Status: model.Healthy, Silence: 900 * s, PruneSilence: 900 * s, Swept: true}, false, model.Unhealthy},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := o.Decide(c.node, c.brake)
@@ -94,7 +94,7 @@ func TestOptions_Validate(t *testing.T) {
 		"a grace shorter than a beat":   {Interval: time.Minute},
 		"pruned before it is UNHEALTHY": {UnhealthyAfter: time.Hour},
 	} {
-		if muster.CodeOf(o.Validate()) != muster.Invalid {
+		if model.CodeOf(o.Validate()) != model.Invalid {
 			t.Errorf("%s was accepted", name)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Mounts contains the volumes, host directories and disk limit that an instance requires of its node.
@@ -15,7 +15,7 @@ type Mounts struct {
 	// DiskLimited requires a node that can limit the size of the instance's disk.
 	DiskLimited bool
 	// Homes maps each volume to the nodes that have it. A volume without a node is created on the instance's node.
-	Homes map[string][]*muster.Node
+	Homes map[string][]*model.Node
 	// Restoring lists the volumes that no node can provide until their restore has ended.
 	Restoring []string
 }
@@ -23,7 +23,7 @@ type Mounts struct {
 // refuse returns why a node cannot provide the mounts, or "" when it can. The name of a volume is unique in the
 // cluster, so a volume is never created a second time. If several nodes have volumes of the same name anyway, the
 // instance must be pinned to one of them.
-func (m Mounts) refuse(n *muster.Node, pinned bool) string {
+func (m Mounts) refuse(n *model.Node, pinned bool) string {
 	for _, name := range m.Volumes {
 		homes := m.Homes[name]
 		here, names := false, make([]string, len(homes))

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/scheduler"
 )
 
@@ -13,13 +13,13 @@ func TestPlace_Mounts(t *testing.T) {
 	able := candidate("able", func(c *scheduler.Candidate) {
 		c.Node.HostPaths, c.Node.DiskLimits, c.Node.RemovingVolumes = []string{"/srv"}, true, []string{"doomed"}
 	})
-	away := candidate("away", func(c *scheduler.Candidate) { c.Node.Status = muster.Pruned }).Node
-	homes := map[string][]*muster.Node{"here": {able.Node}, "away": {away}, "both": {able.Node, roomy.Node}}
+	away := candidate("away", func(c *scheduler.Candidate) { c.Node.Status = model.Pruned }).Node
+	homes := map[string][]*model.Node{"here": {able.Node}, "away": {away}, "both": {able.Node, roomy.Node}}
 	for name, c := range map[string]struct {
 		mounts scheduler.Mounts
-		pinned muster.NodeUID
-		want   muster.NodeID // empty: none
-		reason string        // of able, when none
+		pinned model.NodeUID
+		want   model.NodeID // empty: none
+		reason string       // of able, when none
 	}{
 		"none":                           {scheduler.Mounts{}, "", "roomy", ""},
 		"a new volume":                   {scheduler.Mounts{Volumes: []string{"new"}}, "", "roomy", ""},

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"math"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // DefaultCPUOvercommit is the default of Options.CPUOvercommit.
@@ -24,37 +24,37 @@ type Ask struct {
 	// Digest is set when the server has the image, so that every node can download it. Otherwise only nodes with the
 	// image fit.
 	Digest   string
-	Selector muster.Map     // required labels of the node
-	Pinned   muster.NodeUID // the only permitted node; empty: any
+	Selector model.Map     // required labels of the node
+	Pinned   model.NodeUID // the only permitted node; empty: any
 	// HasAddress reports that the instance already has an address on its node, because it is started again.
 	HasAddress bool
 	Mounts     Mounts
 	// Refuse returns another reason against a node, or "". It may be nil.
-	Refuse func(*muster.Node) string
+	Refuse func(*model.Node) string
 }
 
 // Candidate is a node with its reserved capacity.
 type Candidate struct {
-	Node          *muster.Node
-	Used          muster.Capacity
+	Node          *model.Node
+	Used          model.Capacity
 	FreeAddresses int
 }
 
 // Verdict is the chosen node, or the reasons why no node fits.
 type Verdict struct {
-	Node     *muster.Node
-	Refusals []muster.Refusal
+	Node     *model.Node
+	Refusals []model.Refusal
 	// Never reports that no candidate could hold the instance even if it were empty.
 	Never bool
 }
 
 // Total returns the capacity of a node, including over-commitment of CPUs.
-func (o Options) Total(n *muster.Node) muster.Capacity {
+func (o Options) Total(n *model.Node) model.Capacity {
 	factor := o.CPUOvercommit
 	if factor <= 0 {
 		factor = DefaultCPUOvercommit
 	}
-	return muster.Capacity{CPUPercent: int(float64(n.CPUCount) * 100 * factor), MemoryMB: n.MemoryMB}
+	return model.Capacity{CPUPercent: int(float64(n.CPUCount) * 100 * factor), MemoryMB: n.MemoryMB}
 }
 
 // Place chooses the node that has the largest free share after the placement, with a bonus for nodes that have the
@@ -90,13 +90,13 @@ const compared = 100
 
 // Choose does the same as Place for candidates in descending order of FreeShare. It compares only the first 100 nodes
 // that fit, so its cost does not grow with the cluster. It returns nil when none fits.
-func Choose(ask Ask, emptiest iter.Seq[Candidate], o Options) *muster.Node {
+func Choose(ask Ask, emptiest iter.Seq[Candidate], o Options) *model.Node {
 	return o.best(ask, emptiest, compared).Node
 }
 
 // FreeShare returns the free share of the node's memory or CPU, whichever is smaller.
-func (o Options) FreeShare(n *muster.Node, used muster.Capacity) float64 {
-	return o.left(n, muster.Capacity{CPUPercent: used.CPUPercent, MemoryMB: used.MemoryMB})
+func (o Options) FreeShare(n *model.Node, used model.Capacity) float64 {
+	return o.left(n, model.Capacity{CPUPercent: used.CPUPercent, MemoryMB: used.MemoryMB})
 }
 
 func (o Options) explain(ask Ask, candidates iter.Seq[Candidate]) Verdict {
@@ -104,7 +104,7 @@ func (o Options) explain(ask Ask, candidates iter.Seq[Candidate]) Verdict {
 	couldHold, eligible := false, false
 	for c := range candidates {
 		v.Refusals = append(v.Refusals, o.refuse(ask, c))
-		if c.Node.Role != muster.Compute || ask.Pinned != "" && ask.Pinned != c.Node.UID {
+		if c.Node.Role != model.Compute || ask.Pinned != "" && ask.Pinned != c.Node.UID {
 			continue
 		}
 		eligible = true
@@ -116,8 +116,8 @@ func (o Options) explain(ask Ask, candidates iter.Seq[Candidate]) Verdict {
 }
 
 // Refusals walks the candidates that do not fit, with their reasons.
-func Refusals(ask Ask, candidates iter.Seq[Candidate], o Options) iter.Seq[muster.Refusal] {
-	return func(yield func(muster.Refusal) bool) {
+func Refusals(ask Ask, candidates iter.Seq[Candidate], o Options) iter.Seq[model.Refusal] {
+	return func(yield func(model.Refusal) bool) {
 		for c := range candidates {
 			if r := o.refuse(ask, c); r.Reason != "" && !yield(r) {
 				return
@@ -127,8 +127,8 @@ func Refusals(ask Ask, candidates iter.Seq[Candidate], o Options) iter.Seq[muste
 }
 
 // refuse returns why a candidate does not fit. The reason is empty when it does.
-func (o Options) refuse(ask Ask, c Candidate) muster.Refusal {
-	r := muster.Refusal{NodeID: c.Node.ID, Reason: o.unfit(ask, c)}
+func (o Options) refuse(ask Ask, c Candidate) model.Refusal {
+	r := model.Refusal{NodeID: c.Node.ID, Reason: o.unfit(ask, c)}
 	if r.Reason != "" {
 		return r
 	}
@@ -151,9 +151,9 @@ func (o Options) unfit(ask Ask, c Candidate) string {
 	switch {
 	case ask.Pinned != "" && n.UID != ask.Pinned:
 		return "another node was requested"
-	case n.Role != muster.Compute:
-		return fmt.Sprintf("its role is %s, not %s", n.Role, muster.Compute)
-	case n.Status != muster.Healthy:
+	case n.Role != model.Compute:
+		return fmt.Sprintf("its role is %s, not %s", n.Role, model.Compute)
+	case n.Status != model.Healthy:
 		return fmt.Sprintf("it is %s", n.Status)
 	case !n.Schedulable:
 		return "it is cordoned"
@@ -176,9 +176,9 @@ func (o Options) unfit(ask Ask, c Candidate) string {
 }
 
 // blocked returns the message of a condition that excludes a node from new instances, or "".
-func blocked(n *muster.Node) string {
+func blocked(n *model.Node) string {
 	for k := range n.Conditions {
-		if code := n.Conditions[k].Code; code == muster.DiskFull || code == muster.DiskReadOnly {
+		if code := n.Conditions[k].Code; code == model.DiskFull || code == model.DiskReadOnly {
 			return n.Conditions[k].Message
 		}
 	}
@@ -193,7 +193,7 @@ const imageBonus = 0.2
 // has the image.
 func (o Options) score(ask Ask, c Candidate) float64 {
 	score := o.left(c.Node,
-		muster.Capacity{CPUPercent: c.Used.CPUPercent + ask.CPUPercent, MemoryMB: c.Used.MemoryMB + ask.MemoryMB})
+		model.Capacity{CPUPercent: c.Used.CPUPercent + ask.CPUPercent, MemoryMB: c.Used.MemoryMB + ask.MemoryMB})
 	if c.Node.HasImage(ask.Image, ask.Digest) {
 		score += imageBonus
 	}
@@ -201,7 +201,7 @@ func (o Options) score(ask Ask, c Candidate) float64 {
 }
 
 // left returns the free share of memory or CPU, whichever is smaller.
-func (o Options) left(n *muster.Node, used muster.Capacity) float64 {
+func (o Options) left(n *model.Node, used model.Capacity) float64 {
 	total := o.Total(n)
 	memory := float64(total.MemoryMB-used.MemoryMB) / float64(max(total.MemoryMB, 1))
 	cpu := float64(total.CPUPercent-used.CPUPercent) / float64(max(total.CPUPercent, 1))

@@ -9,14 +9,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/scheduler"
 )
 
 func candidate(id string, change func(*scheduler.Candidate)) scheduler.Candidate {
-	c := scheduler.Candidate{FreeAddresses: 253, Node: &muster.Node{
-		UID: muster.NodeUID("uid-" + id), ID: muster.NodeID(id), Role: muster.Compute, Status: muster.Healthy, Schedulable: true,
-		CPUCount: 2, MemoryMB: 1024, Images: []string{"minimal"}, Labels: muster.Map{"zone": "a"},
+	c := scheduler.Candidate{FreeAddresses: 253, Node: &model.Node{
+		UID: model.NodeUID("uid-" + id), ID: model.NodeID(id), Role: model.Compute, Status: model.Healthy, Schedulable: true,
+		CPUCount: 2, MemoryMB: 1024, Images: []string{"minimal"}, Labels: model.Map{"zone": "a"},
 	}}
 	if change != nil {
 		change(&c)
@@ -30,7 +30,7 @@ func TestPlace_PrefersWhoHasTheImage(t *testing.T) {
 	digest := "sha256:" + strings.Repeat("a", 64)
 	with := func(used int) scheduler.Candidate {
 		return candidate("with", func(c *scheduler.Candidate) {
-			c.Node.Images = []string{muster.ImageRef("debian", digest)}
+			c.Node.Images = []string{model.ImageRef("debian", digest)}
 			c.Used.MemoryMB = used
 		})
 	}
@@ -38,7 +38,7 @@ func TestPlace_PrefersWhoHasTheImage(t *testing.T) {
 	for name, c := range map[string]struct {
 		ask  scheduler.Ask
 		used int // of 1024 MiB by the node that has it
-		want muster.NodeID
+		want model.NodeID
 	}{
 		"equally full":                     {scheduler.Ask{CPUPercent: 25, MemoryMB: 128, Image: "debian", Digest: digest}, 0, "with"},
 		"a little fuller":                  {scheduler.Ask{CPUPercent: 25, MemoryMB: 128, Image: "debian", Digest: digest}, 128, "with"},
@@ -62,17 +62,17 @@ func TestPlace_SaysWhyNot(t *testing.T) {
 		change     func(*scheduler.Candidate)
 		need, have *int
 	}{
-		"it is UNHEALTHY":                  {change: func(c *scheduler.Candidate) { c.Node.Status = muster.Unhealthy }},
+		"it is UNHEALTHY":                  {change: func(c *scheduler.Candidate) { c.Node.Status = model.Unhealthy }},
 		"it is cordoned":                   {change: func(c *scheduler.Candidate) { c.Node.Schedulable = false }},
-		"its role is SERVICE, not COMPUTE": {change: func(c *scheduler.Candidate) { c.Node.Role = muster.ServiceRole }},
+		"its role is SERVICE, not COMPUTE": {change: func(c *scheduler.Candidate) { c.Node.Role = model.ServiceRole }},
 		"it has no free address":           {change: func(c *scheduler.Candidate) { c.FreeAddresses = 0 }},
 		`it lacks the image "debian"`:      {ask: func(a *scheduler.Ask) { a.Image = "debian" }},
-		"it lacks the requested labels":    {ask: func(a *scheduler.Ask) { a.Selector = muster.Map{"zone": "b"} }},
+		"it lacks the requested labels":    {ask: func(a *scheduler.Ask) { a.Selector = model.Map{"zone": "b"} }},
 		"another node was requested":       {ask: func(a *scheduler.Ask) { a.Pinned = "uid-other" }},
 		"its disk is full": {change: func(c *scheduler.Candidate) {
-			c.Node.Conditions = []muster.NodeCondition{{Code: muster.PortUnreachable}, {Code: muster.DiskFull, Message: "its disk is full"}}
+			c.Node.Conditions = []model.NodeCondition{{Code: model.PortUnreachable}, {Code: model.DiskFull, Message: "its disk is full"}}
 		}},
-		"its port 80 is another's":                     {ask: func(a *scheduler.Ask) { a.Refuse = func(*muster.Node) string { return "its port 80 is another's" } }},
+		"its port 80 is another's":                     {ask: func(a *scheduler.Ask) { a.Refuse = func(*model.Node) string { return "its port 80 is another's" } }},
 		"511 MiB of memory are free, 512 are needed":   {nil, func(c *scheduler.Candidate) { c.Used.MemoryMB = 513 }, new(512), new(511)},
 		"99 % of a core are free, 100 are needed":      {nil, func(c *scheduler.Candidate) { c.Used.CPUPercent = 301 }, new(100), new(99)},
 		"0 MiB of memory are free, 512 are needed":     {nil, func(c *scheduler.Candidate) { c.Used.MemoryMB = 5000 }, new(512), new(0)},
@@ -86,7 +86,7 @@ func TestPlace_SaysWhyNot(t *testing.T) {
 			}
 			nodes := []scheduler.Candidate{candidate("n1", c.change)}
 			v := scheduler.Place(a, slices.Values(nodes), scheduler.Options{})
-			refusals := []muster.Refusal{{NodeID: "n1", Reason: want, Need: c.need, Have: c.have}}
+			refusals := []model.Refusal{{NodeID: "n1", Reason: want, Need: c.need, Have: c.have}}
 			if diff := cmp.Diff(refusals, v.Refusals); v.Node != nil || diff != "" {
 				t.Errorf("placed on %v (-want +got):\n%s", v.Node, diff)
 			}
@@ -96,7 +96,7 @@ func TestPlace_SaysWhyNot(t *testing.T) {
 			}
 			nodes = append([]scheduler.Candidate{candidate("n0", func(c *scheduler.Candidate) {
 				c.Node.UID, c.Node.CPUCount, c.Node.MemoryMB = "uid-other", 8, 4096
-				c.Node.Labels, c.Node.Images = muster.Map{"zone": "b"}, []string{"debian", "minimal"}
+				c.Node.Labels, c.Node.Images = model.Map{"zone": "b"}, []string{"debian", "minimal"}
 			})}, nodes...)
 			a.Refuse = refuseOnly(a.Refuse, "n1")
 			if diff := cmp.Diff(refusals, slices.Collect(scheduler.Refusals(a, slices.Values(nodes), scheduler.Options{}))); diff != "" {
@@ -107,8 +107,8 @@ func TestPlace_SaysWhyNot(t *testing.T) {
 }
 
 // refuseOnly has refuse judge one node, and nothing speak against the others.
-func refuseOnly(refuse func(*muster.Node) string, id muster.NodeID) func(*muster.Node) string {
-	return func(n *muster.Node) string {
+func refuseOnly(refuse func(*model.Node) string, id model.NodeID) func(*model.Node) string {
+	return func(n *model.Node) string {
 		if refuse == nil || n.ID != id {
 			return ""
 		}
@@ -118,7 +118,7 @@ func refuseOnly(refuse func(*muster.Node) string, id muster.NodeID) func(*muster
 
 func TestPlace_TakesTheEmptiest(t *testing.T) {
 	nodes := []scheduler.Candidate{
-		candidate("busy", func(c *scheduler.Candidate) { c.Used = muster.Capacity{CPUPercent: 100, MemoryMB: 512, Instances: 1} }),
+		candidate("busy", func(c *scheduler.Candidate) { c.Used = model.Capacity{CPUPercent: 100, MemoryMB: 512, Instances: 1} }),
 		candidate("b", func(c *scheduler.Candidate) { c.Used.Instances = 1 }),
 		candidate("a", nil),
 		candidate("c", nil),

@@ -6,10 +6,10 @@ import (
 
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
-var internalKinds = []muster.ChangeKind{muster.KindKey, muster.KindToken}
+var internalKinds = []model.ChangeKind{model.KindKey, model.KindToken}
 
 // stamped is a row of the change log without its object.
 type stamped struct {
@@ -40,14 +40,14 @@ func lastUntil(tx *gorm.DB, above, head int64, at time.Time) (last stamped, err 
 
 // PositionAtTime returns the position of the newest change that is not later than a time. COMPACTED: changes of that
 // time may have been deleted.
-func (s *Store) PositionAtTime(ctx context.Context, at time.Time) (p muster.Position, err error) {
+func (s *Store) PositionAtTime(ctx context.Context, at time.Time) (p model.Position, err error) {
 	err = s.view(ctx, func(tx *gorm.DB) error {
 		var c counter
 		if err := tx.Take(&c).Error; err != nil {
 			return err
 		}
 		last, err := lastUntil(tx, max(c.Floor-1, 0), c.Revision, at)
-		p = muster.Position{Revision: last.Revision, Tag: last.Batch}
+		p = model.Position{Revision: last.Revision, Tag: last.Batch}
 		if err != nil || p.Revision > 0 || c.Floor == 0 {
 			return err
 		}
@@ -56,12 +56,12 @@ func (s *Store) PositionAtTime(ctx context.Context, at time.Time) (p muster.Posi
 			p = c.floor()
 			return nil
 		}
-		e := muster.Errorf(muster.Compacted, "the change log begins after %s: choose a later time, or keep more "+
+		e := model.Errorf(model.Compacted, "the change log begins after %s: choose a later time, or keep more "+
 			"changes with --retain-changes and --retain-for", at.UTC().Format(time.RFC3339))
-		e.Details = map[string]any{"oldest": muster.Cursor{Epoch: c.Epoch, Position: c.floor()}.String()}
+		e.Details = map[string]any{"oldest": model.Cursor{Epoch: c.Epoch, Position: c.floor()}.String()}
 		return e
 	})
-	if err != nil && muster.CodeOf(err) != muster.Compacted {
+	if err != nil && model.CodeOf(err) != model.Compacted {
 		err = s.refused("read the log", err)
 	}
 	return p, err
@@ -69,8 +69,8 @@ func (s *Store) PositionAtTime(ctx context.Context, at time.Time) (p muster.Posi
 
 // NewestChanges returns the newest change up to a revision of each object that existed then, without keys and tokens.
 // COMPACTED: the revision is below the floor.
-func (s *Store) NewestChanges(ctx context.Context, revision int64) ([]*muster.Change, error) {
-	var changes []*muster.Change
+func (s *Store) NewestChanges(ctx context.Context, revision int64) ([]*model.Change, error) {
+	var changes []*model.Change
 	err := s.view(ctx, func(tx *gorm.DB) error {
 		var c counter
 		if err := tx.Take(&c).Error; err != nil {
@@ -90,9 +90,9 @@ func (s *Store) NewestChanges(ctx context.Context, revision int64) ([]*muster.Ch
 // ChangesBefore returns up to limit changes below a revision that match a filter, newest first, without those of keys
 // and tokens. The text of the filter is searched in the id, name, status, reason and actor.
 func (s *Store) ChangesBefore(
-	ctx context.Context, f muster.TimelineFilter, before int64, limit int,
-) ([]*muster.Change, error) {
-	changes := []*muster.Change{}
+	ctx context.Context, f model.TimelineFilter, before int64, limit int,
+) ([]*model.Change, error) {
+	changes := []*model.Change{}
 	err := s.view(ctx, func(tx *gorm.DB) error {
 		var c counter
 		if err := tx.Take(&c).Error; err != nil {
@@ -130,10 +130,10 @@ func (s *Store) ChangesBefore(
 // AuditMatching returns up to limit audit entries below an id that match a filter, newest first. With targets, an entry
 // must name one of them.
 func (s *Store) AuditMatching(
-	ctx context.Context, f muster.TimelineFilter, targets []string, before int64, limit int,
-) ([]*muster.AuditEntry, error) {
+	ctx context.Context, f model.TimelineFilter, targets []string, before int64, limit int,
+) ([]*model.AuditEntry, error) {
 	db := s.history.WithContext(ctx)
-	q := filtered(db.Where("id < ?", before), &muster.AuditFilter{Since: f.Since})
+	q := filtered(db.Where("id < ?", before), &model.AuditFilter{Since: f.Since})
 	if f.Until != nil {
 		q = q.Where("at <= ?", f.Until.UTC())
 	}
@@ -148,7 +148,7 @@ func (s *Store) AuditMatching(
 		const text = "action || ' ' || target || ' ' || outcome || ' ' || reason || ' ' || name"
 		q = q.Where("instr(lower("+text+"), lower(?)) > 0", *f.Text)
 	}
-	var entries []*muster.AuditEntry
+	var entries []*model.AuditEntry
 	if err := q.Order("id DESC").Limit(limit).Find(&entries).Error; err != nil {
 		return nil, s.refused("read the audit", err)
 	}

@@ -8,24 +8,24 @@ import (
 	"github.com/mattn/go-sqlite3"
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // AuditBefore returns up to limit audit entries that match the filter, newest first. They precede the entry with the id
 // `before`; 0 means to begin with the newest.
-func (s *Store) AuditBefore(ctx context.Context, f *muster.AuditFilter, before int64, limit int) ([]*muster.AuditEntry, error) {
+func (s *Store) AuditBefore(ctx context.Context, f *model.AuditFilter, before int64, limit int) ([]*model.AuditEntry, error) {
 	q := s.history.WithContext(ctx).Order("id DESC").Limit(limit)
 	if before > 0 {
 		q = q.Where("id < ?", before)
 	}
-	var entries []*muster.AuditEntry
+	var entries []*model.AuditEntry
 	if err := filtered(q, f).Find(&entries).Error; err != nil {
 		return nil, s.refused("read the audit", err)
 	}
 	return entries, nil
 }
 
-func filtered(q *gorm.DB, f *muster.AuditFilter) *gorm.DB {
+func filtered(q *gorm.DB, f *model.AuditFilter) *gorm.DB {
 	if f == nil {
 		return q
 	}
@@ -39,9 +39,9 @@ func filtered(q *gorm.DB, f *muster.AuditFilter) *gorm.DB {
 		q = q.Where("instr(' ' || target || ' ', ?) > 0", " "+*f.Target+" ")
 	}
 	if f.Refused != nil && *f.Refused {
-		q = q.Where("outcome <> ?", muster.AuditDone)
+		q = q.Where("outcome <> ?", model.AuditDone)
 	} else if f.Refused != nil {
-		q = q.Where("outcome = ?", muster.AuditDone)
+		q = q.Where("outcome = ?", model.AuditDone)
 	}
 	if f.Since != nil {
 		q = q.Where("at >= ?", f.Since.UTC())
@@ -70,11 +70,11 @@ func (s *Store) ForgetAudit(ctx context.Context, before time.Time) error {
 }
 
 // SaveLastUsed stores when keys were last used, with one statement. It causes no revision. Unknown keys are ignored.
-func (s *Store) SaveLastUsed(ctx context.Context, used map[muster.KeyID]time.Time) error {
+func (s *Store) SaveLastUsed(ctx context.Context, used map[model.KeyID]time.Time) error {
 	if len(used) == 0 {
 		return nil
 	}
-	texts := make(map[muster.KeyID]string, len(used))
+	texts := make(map[model.KeyID]string, len(used))
 	for id, at := range used {
 		texts[id] = at.UTC().Format(sqlite3.SQLiteTimestampFormats[0])
 	}

@@ -5,12 +5,12 @@ import (
 
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // LastBackup returns the last completed backup, or nil when there is none.
-func (s *Store) LastBackup(ctx context.Context) (*muster.Backup, error) {
-	var found []*muster.Backup
+func (s *Store) LastBackup(ctx context.Context) (*model.Backup, error) {
+	var found []*model.Backup
 	if err := s.history.WithContext(ctx).Find(&found).Error; err != nil {
 		return nil, s.refused("read when the last backup was made", err)
 	}
@@ -21,7 +21,7 @@ func (s *Store) LastBackup(ctx context.Context) (*muster.Backup, error) {
 }
 
 // SaveBackup stores the last completed backup, unless the stored one is newer.
-func (s *Store) SaveBackup(ctx context.Context, b *muster.Backup) error {
+func (s *Store) SaveBackup(ctx context.Context, b *model.Backup) error {
 	err := s.tx(ctx, func(tx *gorm.DB) error {
 		return tx.Exec(`
 			INSERT INTO backup (id, at, revision, size, target) VALUES (1, ?, ?, ?, ?)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -48,7 +48,7 @@ func fill(tb testing.TB, s *store.Store, nodes, instances int) {
 		all = append(all, aNode(n+1))
 	}
 	for n := range instances {
-		all = append(all, anInstance(n+1, all[n%nodes].(*muster.Node)))
+		all = append(all, anInstance(n+1, all[n%nodes].(*model.Node)))
 	}
 	for len(all) > 0 {
 		n := min(len(all), 2000)

@@ -10,18 +10,18 @@ import (
 	"gorm.io/driver/sqlite"
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Commit writes a batch in one transaction. It returns
 //   - nil: the batch is durable;
-//   - an error that wraps muster.ErrOutcomeUnknown: memory and database may differ, so the caller must load the state
+//   - an error that wraps model.ErrOutcomeUnknown: memory and database may differ, so the caller must load the state
 //     again before anything else;
-//   - a *muster.Error UNAVAILABLE: nothing was written; a retry may succeed;
+//   - a *model.Error UNAVAILABLE: nothing was written; a retry may succeed;
 //   - any other error: nothing was written, because of the batch's content.
 //
 // Commit encodes changes without Object. It does not modify b.
-func (s *Store) Commit(ctx context.Context, b *muster.Batch) error {
+func (s *Store) Commit(ctx context.Context, b *model.Batch) error {
 	changes, err := encode(b)
 	if err != nil {
 		return err
@@ -32,7 +32,7 @@ func (s *Store) Commit(ctx context.Context, b *muster.Batch) error {
 	defer s.unlockWrites()
 	if s.log != nil {
 		err = s.propose(ctx, func(tx *gorm.DB) error { return s.write(tx, b, changes) })
-		if err == nil || errors.Is(err, muster.ErrOutcomeUnknown) {
+		if err == nil || errors.Is(err, model.ErrOutcomeUnknown) {
 			return err
 		}
 		return s.refused("the change was not saved", err)
@@ -43,7 +43,7 @@ func (s *Store) Commit(ctx context.Context, b *muster.Batch) error {
 	}
 	defer tx.Rollback() // no effect after a commit
 	if err := s.write(tx, b, changes); err != nil {
-		if errors.Is(err, muster.ErrOutcomeUnknown) {
+		if errors.Is(err, model.ErrOutcomeUnknown) {
 			return err
 		}
 		return s.refused("the change was not saved", err)
@@ -59,7 +59,7 @@ func (s *Store) Commit(ctx context.Context, b *muster.Batch) error {
 	return nil
 }
 
-func (s *Store) write(tx *gorm.DB, b *muster.Batch, changes []*muster.Change) error {
+func (s *Store) write(tx *gorm.DB, b *model.Batch, changes []*model.Change) error {
 	if err := s.o.Fault(BeforeWrite); err != nil {
 		return err
 	}
@@ -82,9 +82,9 @@ func (s *Store) finish(tx *gorm.DB) error {
 	return s.o.Fault(AfterCommit)
 }
 
-// advance updates the counter. It returns muster.ErrOutcomeUnknown when the database is not at the revision that memory
+// advance updates the counter. It returns model.ErrOutcomeUnknown when the database is not at the revision that memory
 // expects.
-func advance(tx *gorm.DB, b *muster.Batch) error {
+func advance(tx *gorm.DB, b *model.Batch) error {
 	moved := tx.Exec(`
 		UPDATE counter
 		SET revision = ?, tag = ?, writes = writes + 1, batch = CASE WHEN ? THEN ? ELSE batch END
@@ -95,20 +95,20 @@ func advance(tx *gorm.DB, b *muster.Batch) error {
 	}
 	if moved.RowsAffected != 1 {
 		return fmt.Errorf("commit of revision %d: the database is not at revision %d of epoch %s and term %d: %w",
-			b.To, b.From, b.Epoch, b.Term, muster.ErrOutcomeUnknown)
+			b.To, b.From, b.Epoch, b.Term, model.ErrOutcomeUnknown)
 	}
 	return nil
 }
 
 // settle determines on a new connection whether a batch was committed although its COMMIT failed. It ignores the
 // caller's deadline, because the caller needs a definite result.
-func (s *Store) settle(ctx context.Context, b *muster.Batch, cause error) error {
+func (s *Store) settle(ctx context.Context, b *model.Batch, cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.o.BusyTimeout+time.Second)
 	defer cancel()
 	c, err := s.ask(ctx)
 	if err != nil {
 		return fmt.Errorf("commit of revision %d failed (%w) and the counter cannot be read (%w): %w",
-			b.To, cause, err, muster.ErrOutcomeUnknown)
+			b.To, cause, err, model.ErrOutcomeUnknown)
 	}
 	ours := c.identity() == identity{b.Epoch, b.Term}
 	switch {
@@ -118,15 +118,15 @@ func (s *Store) settle(ctx context.Context, b *muster.Batch, cause error) error 
 		return s.failedCommit(cause)
 	}
 	return fmt.Errorf("commit of revision %d failed (%w) and the database is at revision %d of epoch %s and term %d: %w",
-		b.To, cause, c.Revision, c.Epoch, c.Term, muster.ErrOutcomeUnknown)
+		b.To, cause, c.Revision, c.Epoch, c.Term, model.ErrOutcomeUnknown)
 }
 
 func (s *Store) failedCommit(cause error) error {
 	err := s.refused("the change was not saved", cause)
-	if muster.CodeOf(err) == muster.Unavailable {
+	if model.CodeOf(err) == model.Unavailable {
 		return err
 	}
-	return muster.Errorf(muster.Unavailable, "the change was not saved: the database refused it; try again: %w", cause)
+	return model.Errorf(model.Unavailable, "the change was not saved: the database refused it; try again: %w", cause)
 }
 
 // ask reads the counter on a new connection.

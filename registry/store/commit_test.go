@@ -9,7 +9,7 @@ import (
 
 	"github.com/mattn/go-sqlite3"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -56,9 +56,9 @@ func TestStore_CommitSaysWhatHappened(t *testing.T) {
 			err := s.Commit(t.Context(), j.batch(aNode(2)))
 			got := committed
 			switch {
-			case errors.Is(err, muster.ErrOutcomeUnknown):
+			case errors.Is(err, model.ErrOutcomeUnknown):
 				got = unknown
-			case muster.CodeOf(err) == muster.Unavailable:
+			case model.CodeOf(err) == model.Unavailable:
 				got = refused
 			case err != nil:
 				got = poison
@@ -86,7 +86,7 @@ func TestStore_CommitThatFailsCostsTheConnection(t *testing.T) {
 		t.Fatal("the connection has written nothing")
 	}
 	now = faults{store.DuringCommit: sqlite3.Error{Code: sqlite3.ErrIoErr}}
-	if err := s.Commit(t.Context(), j.batch(aNode(2))); muster.CodeOf(err) != muster.Unavailable {
+	if err := s.Commit(t.Context(), j.batch(aNode(2))); model.CodeOf(err) != model.Unavailable {
 		t.Fatal(err)
 	}
 	if n := totalWrites(t, s); n != 0 {
@@ -102,17 +102,17 @@ func TestStore_CommitWithoutRevision(t *testing.T) {
 	commit(t, s, j.batch(aNode(1)))
 	head := load(t, s).Head
 
-	only := func(id string) *muster.Batch {
+	only := func(id string) *model.Batch {
 		b := j.batch()
 		b.Tag = strings.Repeat("f", 15) + id
-		b.Requests = []*muster.Request{{Principal: "p", RequestID: id, Hash: "h", ObjectID: "o", At: epochStart()}}
+		b.Requests = []*model.Request{{Principal: "p", RequestID: id, Hash: "h", ObjectID: "o", At: epochStart()}}
 		return b
 	}
 	commit(t, s, only("1"))
 	now = faults{store.AfterCommit: lost}
 	commit(t, s, only("2"))
 	now = faults{store.DuringCommit: lost}
-	if err := s.Commit(t.Context(), only("3")); muster.CodeOf(err) != muster.Unavailable {
+	if err := s.Commit(t.Context(), only("3")); model.CodeOf(err) != model.Unavailable {
 		t.Errorf("a commit that did not happen: %v", err)
 	}
 	now = faults{}
@@ -132,17 +132,17 @@ func TestStore_CommitNoticesWhenMemoryIsBehind(t *testing.T) {
 	commit(t, s, j.batch(aNode(1)))
 	cases := []struct {
 		name   string
-		change func(*muster.Batch)
+		change func(*model.Batch)
 	}{
-		{"another revision", func(b *muster.Batch) { b.From-- }},
-		{"another epoch", func(b *muster.Batch) { b.Epoch = strings.Repeat("0", 16) }},
-		{"an earlier term", func(b *muster.Batch) { b.Term-- }},
+		{"another revision", func(b *model.Batch) { b.From-- }},
+		{"another epoch", func(b *model.Batch) { b.Epoch = strings.Repeat("0", 16) }},
+		{"an earlier term", func(b *model.Batch) { b.Term-- }},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			b := newJournal(load(t, s)).batch(aNode(2))
 			c.change(b)
-			if err := s.Commit(t.Context(), b); !errors.Is(err, muster.ErrOutcomeUnknown) {
+			if err := s.Commit(t.Context(), b); !errors.Is(err, model.ErrOutcomeUnknown) {
 				t.Errorf("got %v", err)
 			}
 			if n := len(load(t, s).Nodes); n != 1 {
@@ -158,7 +158,7 @@ func TestStore_CommitRefusesWhatIsWrong(t *testing.T) {
 	node := aNode(1)
 	b := j.batch(node, anInstance(1, node), anInstance(2, aNode(99)))
 	err := s.Commit(t.Context(), b)
-	if err == nil || muster.CodeOf(err) != muster.Internal || errors.Is(err, muster.ErrOutcomeUnknown) {
+	if err == nil || model.CodeOf(err) != model.Internal || errors.Is(err, model.ErrOutcomeUnknown) {
 		t.Errorf("an instance on a node that is not there: %v", err)
 	}
 	if state := load(t, s); state.Head.Revision != 0 || len(state.Nodes) != 0 {
@@ -181,7 +181,7 @@ func TestStore_CommitOutlivesAFullDisk(t *testing.T) {
 		acked = j.revision
 		err = s.Commit(t.Context(), j.batch(anInstance(n, node)))
 	}
-	if muster.CodeOf(err) != muster.Unavailable ||
+	if model.CodeOf(err) != model.Unavailable ||
 		!strings.HasPrefix(err.Error(), "the change was not saved: the disk of ") ||
 		!strings.Contains(err.Error(), "is full; free some space there and try again") {
 		t.Fatalf("a full disk: %v", err)
@@ -205,7 +205,7 @@ func TestStore_CommitWaitsForALockAndThenGivesUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = s.Commit(t.Context(), newJournal(state).batch(aNode(1)))
-	if muster.CodeOf(err) != muster.Unavailable || !strings.Contains(err.Error(), "another process holds the database") {
+	if model.CodeOf(err) != model.Unavailable || !strings.Contains(err.Error(), "another process holds the database") {
 		t.Errorf("a locked database: %v", err)
 	}
 	load(t, s) // reads go on
@@ -225,17 +225,17 @@ func TestStore_CommitWritesFinalStates(t *testing.T) {
 		all = append(all, anInstance(n+1, node))
 	}
 	b := j.batch(all...)
-	b.Sequences = map[string]int64{muster.InstanceSequence: 300, "other": 1}
+	b.Sequences = map[string]int64{model.InstanceSequence: 300, "other": 1}
 	commit(t, s, b)
 
 	node.Labels, node.Images = nil, nil
 	moved := anInstance(7, node)
-	moved.NodeUID, moved.PID, moved.Status = "", nil, muster.Pending
+	moved.NodeUID, moved.PID, moved.Status = "", nil, model.Pending
 	b = j.batch(node, moved)
 	for n := range 200 {
-		b.DeletedInstances = append(b.DeletedInstances, muster.InstanceIDOf(int64(n+100)))
+		b.DeletedInstances = append(b.DeletedInstances, model.InstanceIDOf(int64(n+100)))
 	}
-	b.Sequences = map[string]int64{muster.InstanceSequence: 301}
+	b.Sequences = map[string]int64{model.InstanceSequence: 301}
 	commit(t, s, b)
 
 	state := load(t, s)
@@ -243,11 +243,11 @@ func TestStore_CommitWritesFinalStates(t *testing.T) {
 		t.Fatalf("%d instances, nodes %v", len(state.Instances), state.Nodes)
 	}
 	for _, i := range state.Instances {
-		if i.ID == moved.ID && (i.NodeUID != "" || i.PID != nil || i.Status != muster.Pending) {
+		if i.ID == moved.ID && (i.NodeUID != "" || i.PID != nil || i.Status != model.Pending) {
 			t.Errorf("%s is not what was written last: %+v", i.ID, i)
 		}
 	}
-	if state.Sequences[muster.InstanceSequence] != 301 || state.Sequences["other"] != 1 {
+	if state.Sequences[model.InstanceSequence] != 301 || state.Sequences["other"] != 1 {
 		t.Errorf("sequences %v", state.Sequences)
 	}
 	var null bool

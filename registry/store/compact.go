@@ -8,17 +8,17 @@ import (
 
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
-// The defaults of muster.Retention.
+// The defaults of model.Retention.
 const (
 	defaultKeep      = 100_000
 	defaultMaxAge    = 72 * time.Hour
 	defaultBatchRows = 500
 )
 
-func retention(r muster.Retention) muster.Retention {
+func retention(r model.Retention) model.Retention {
 	r.Keep = cmp.Or(r.Keep, defaultKeep)
 	r.MaxAge = cmp.Or(r.MaxAge, defaultMaxAge)
 	if r.Now.IsZero() {
@@ -33,7 +33,7 @@ func retention(r muster.Retention) muster.Retention {
 // Compact raises the floor of the change log according to r and deletes the changes below it, except the newest change
 // of each live object. It uses small transactions, so that other writes can run between them, and continues where an
 // interrupted call ended. It returns the floor and the number of deleted changes, also with an error.
-func (s *Store) Compact(ctx context.Context, r muster.Retention) (floor muster.Position, deleted int64, err error) {
+func (s *Store) Compact(ctx context.Context, r model.Retention) (floor model.Position, deleted int64, err error) {
 	r = retention(r)
 	c, err := s.raiseFloor(ctx, r)
 	if err != nil {
@@ -51,7 +51,7 @@ func (s *Store) Compact(ctx context.Context, r muster.Retention) (floor muster.P
 
 // raiseFloor commits the new floor before any change is deleted, so that a reader who checks the floor never misses a
 // change.
-func (s *Store) raiseFloor(ctx context.Context, r muster.Retention) (counter, error) {
+func (s *Store) raiseFloor(ctx context.Context, r model.Retention) (counter, error) {
 	var c counter
 	var before int64
 	err := s.view(ctx, func(tx *gorm.DB) error {
@@ -80,7 +80,7 @@ func (s *Store) raiseFloor(ctx context.Context, r muster.Retention) (counter, er
 }
 
 // target returns the revision to raise the floor to: the newest change that exceeds one of the two limits.
-func target(tx *gorm.DB, c counter, r muster.Retention) (int64, error) {
+func target(tx *gorm.DB, c counter, r model.Retention) (int64, error) {
 	floor := c.Floor
 	if r.Keep > 0 {
 		floor = max(floor, c.Revision-int64(r.Keep))

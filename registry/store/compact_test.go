@@ -14,21 +14,21 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
-// model is what a log that is never compacted would say.
-type model struct {
+// fullLog is what a log that is never compacted would say.
+type fullLog struct {
 	dir     string
 	fault   func() error
 	store   *store.Store
 	journal *journal
-	log     []*muster.Change
+	log     []*model.Change
 	floor   int64
 }
 
-func (m *model) open(t *rapid.T) {
+func (m *fullLog) open(t *rapid.T) {
 	s, err := store.Open(context.Background(), store.Options{Dir: m.dir, Fault: func(p store.Point) error {
 		if p == store.BeforeSweep && m.fault != nil {
 			return m.fault()
@@ -53,7 +53,7 @@ func (m *model) open(t *rapid.T) {
 }
 
 // commit changes some of a few objects, so that each has many changes.
-func (m *model) commit(t *rapid.T) {
+func (m *fullLog) commit(t *rapid.T) {
 	var objects []any
 	node := aNode(0)
 	for n := range rapid.IntRange(1, 6).Draw(t, "changes") {
@@ -65,7 +65,7 @@ func (m *model) commit(t *rapid.T) {
 	}
 	b := m.journal.batch(objects...)
 	for _, c := range b.Changes {
-		c.Deleted = c.Kind == muster.KindInstance && rapid.IntRange(0, 2).Draw(t, "deleted") == 0
+		c.Deleted = c.Kind == model.KindInstance && rapid.IntRange(0, 2).Draw(t, "deleted") == 0
 	}
 	if err := m.store.Commit(context.Background(), b); err != nil {
 		t.Fatal(err)
@@ -74,8 +74,8 @@ func (m *model) commit(t *rapid.T) {
 }
 
 // compact compacts, and may be cut short.
-func (m *model) compact(t *rapid.T) {
-	r := muster.Retention{
+func (m *fullLog) compact(t *rapid.T) {
+	r := model.Retention{
 		Keep:      rapid.IntRange(-1, 40).Draw(t, "keep"),
 		MaxAge:    time.Duration(rapid.IntRange(-1, 40).Draw(t, "age")) * time.Second,
 		Now:       epochStart().Add(time.Duration(m.journal.revision) * time.Second),
@@ -112,7 +112,7 @@ func (m *model) compact(t *rapid.T) {
 
 // at is the newest change of each object at or below a revision, without those
 // that are gone.
-func at(changes []*muster.Change, revision int64) map[string]int64 {
+func at(changes []*model.Change, revision int64) map[string]int64 {
 	state := map[string]int64{}
 	for _, c := range changes {
 		switch {
@@ -126,7 +126,7 @@ func at(changes []*muster.Change, revision int64) map[string]int64 {
 	return state
 }
 
-func (m *model) changes(t *rapid.T, after int64) []*muster.Change {
+func (m *fullLog) changes(t *rapid.T, after int64) []*model.Change {
 	changes, err := m.store.ChangesAfter(context.Background(), after, 1_000_000)
 	if err != nil {
 		t.Fatal(err)
@@ -135,7 +135,7 @@ func (m *model) changes(t *rapid.T, after int64) []*muster.Change {
 }
 
 // check holds at any time, also in the middle of a compaction.
-func (m *model) check(t *rapid.T) {
+func (m *fullLog) check(t *rapid.T) {
 	kept := m.changes(t, 0)
 	for r := m.floor; r <= m.journal.revision; r++ {
 		if diff := cmp.Diff(at(m.log, r), at(kept, r)); diff != "" {
@@ -155,16 +155,16 @@ func (m *model) check(t *rapid.T) {
 	m.checkPositions(t)
 }
 
-func (m *model) checkPositions(t *rapid.T) {
+func (m *fullLog) checkPositions(t *rapid.T) {
 	head := m.journal.revision
 	for _, r := range []int64{0, 1, m.floor - 1, m.floor, m.floor + 1, head - 1, head, head + 1} {
 		position, found, err := m.store.PositionAt(context.Background(), r)
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := muster.Position{}
+		want := model.Position{}
 		if r > 0 && r <= head && r >= m.floor {
-			want = muster.Position{Revision: r, Tag: m.log[r-1].Batch}
+			want = model.Position{Revision: r, Tag: m.log[r-1].Batch}
 		}
 		if should := want.Revision > 0 || r == 0 && m.floor == 0; r >= 0 && found != should || position != want {
 			t.Fatalf("position at %d is %v, %v; want %v, %v (floor %d)", r, position, found, want, should, m.floor)
@@ -173,7 +173,7 @@ func (m *model) checkPositions(t *rapid.T) {
 }
 
 // checkSwept holds after a compaction: below the floor is no more than there has to be.
-func (m *model) checkSwept(t *rapid.T) {
+func (m *fullLog) checkSwept(t *rapid.T) {
 	var below []int64
 	for _, c := range m.changes(t, 0) {
 		if c.Revision <= m.floor {
@@ -191,7 +191,7 @@ func TestStore_CompactKeepsWhatReplayNeeds(t *testing.T) {
 	runs := 0
 	rapid.Check(t, func(t *rapid.T) {
 		runs++
-		m := &model{dir: filepath.Join(root, strconv.Itoa(runs))}
+		m := &fullLog{dir: filepath.Join(root, strconv.Itoa(runs))}
 		if err := os.CopyFS(m.dir, os.DirFS(filepath.Join(root, "empty"))); err != nil {
 			t.Fatal(err)
 		}
@@ -235,13 +235,13 @@ func TestStore_CompactLetsOthersWrite(t *testing.T) {
 	for range 50 {
 		commit(t, s, j.batch(node))
 	}
-	raise := func(floor muster.Position) {
+	raise := func(floor model.Position) {
 		if state := load(t, s); floor.Revision != 40 || floor.Tag == "" || state.Floor.Revision != 0 {
 			t.Errorf("told of the floor %v when it is %d", floor, state.Floor.Revision)
 		}
 		told++
 	}
-	floor, deleted, err := s.Compact(t.Context(), muster.Retention{Keep: 10, MaxAge: -1, BatchRows: 10, Raise: raise})
+	floor, deleted, err := s.Compact(t.Context(), model.Retention{Keep: 10, MaxAge: -1, BatchRows: 10, Raise: raise})
 	if told != 1 {
 		t.Errorf("told of the floor %d times", told)
 	}
@@ -257,7 +257,7 @@ func TestStore_CompactWithoutLimits(t *testing.T) {
 	s := open(t, store.Options{Dir: t.TempDir()})
 	fill(t, s, 1, 20)
 	writes := totalWrites(t, s)
-	for _, r := range []muster.Retention{{Keep: -1, MaxAge: -1}, {Now: epochStart()}, {Keep: 21, MaxAge: -1}} {
+	for _, r := range []model.Retention{{Keep: -1, MaxAge: -1}, {Now: epochStart()}, {Keep: 21, MaxAge: -1}} {
 		floor, deleted, err := s.Compact(t.Context(), r)
 		if err != nil || floor.Revision != 0 || deleted != 0 {
 			t.Errorf("%+v: floor %v, %d deleted: %v", r, floor, deleted, err)
@@ -266,7 +266,7 @@ func TestStore_CompactWithoutLimits(t *testing.T) {
 	if now := totalWrites(t, s); now != writes {
 		t.Errorf("%d rows were written for nothing", now-writes)
 	}
-	floor, deleted, err := s.Compact(t.Context(), muster.Retention{}) // everything is older than 72 h
+	floor, deleted, err := s.Compact(t.Context(), model.Retention{}) // everything is older than 72 h
 	if err != nil || floor.Revision != 21 || deleted != 0 {
 		t.Errorf("floor %v, %d deleted: %v", floor, deleted, err)
 	}

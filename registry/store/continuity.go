@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // checkContinuity refuses a database with the write-ahead log of another copy. SQLite would replay such a log and mix
@@ -47,7 +47,7 @@ func (s *Store) checkContinuity() error {
 
 func (s *Store) foreignLog(why string) error {
 	wal, shm := s.path()+walSuffix, s.path()+"-shm"
-	return muster.Errorf(muster.Conflict,
+	return model.Errorf(model.Conflict,
 		"%s does not belong to the database %s: %s; to use the log, put the muster.db back that was beside it; "+
 			"to use this database, move the log away: mv %s %s && rm -f %s",
 		wal, s.path(), why, shellWord(wal), shellWord(wal+".old"), shellWord(shm))
@@ -90,18 +90,18 @@ func (s *Store) checkRemains() error {
 			continue
 		}
 		if err != nil {
-			return muster.Errorf(muster.Invalid, "%s cannot be read: %w", path, err)
+			return model.Errorf(model.Invalid, "%s cannot be read: %w", path, err)
 		}
 		if info.IsDir() {
 			entries, err := os.ReadDir(path)
 			if err != nil {
-				return muster.Errorf(muster.Invalid, "%s cannot be read: %w", path, err)
+				return model.Errorf(model.Invalid, "%s cannot be read: %w", path, err)
 			}
 			if len(entries) == 0 {
 				continue
 			}
 		}
-		return muster.Errorf(muster.Conflict,
+		return model.Errorf(model.Conflict,
 			"the database %s is missing or empty, but %s is there, so this directory had one: %s", s.path(), path,
 			s.remedyForLoss("restore a backup (muster backup restore), put the whole muster.db back, or move the "+
 				"directory away to start with an empty registry: mv "+shellWord(s.o.Dir)+" "+shellWord(s.o.Dir+".old")))

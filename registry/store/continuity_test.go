@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -105,7 +105,7 @@ func TestOpen_RefusesALogOfAnotherDatabase(t *testing.T) {
 				}
 				continue
 			}
-			if muster.CodeOf(err) != muster.Conflict || !strings.Contains(err.Error(), "does not belong to the database") {
+			if model.CodeOf(err) != model.Conflict || !strings.Contains(err.Error(), "does not belong to the database") {
 				t.Errorf("database %d with the log of %d: %v", which, log, err)
 			}
 			same(t, before, contents(t, mixed))
@@ -129,7 +129,7 @@ func TestOpen_TheRemedyForAnotherLogCanBePasted(t *testing.T) {
 	}
 	write(t, beside, "precious")
 	_, err := store.Open(t.Context(), store.Options{Dir: mixed})
-	if muster.CodeOf(err) != muster.Conflict {
+	if model.CodeOf(err) != model.Conflict {
 		t.Fatalf("opened with the log of another database: %v", err)
 	}
 	_, remedy, _ := strings.Cut(err.Error(), "move the log away: ")
@@ -147,12 +147,12 @@ func TestOpen_TheRemedyForAnotherLogCanBePasted(t *testing.T) {
 func TestOpen_RefusesToBeginBesideRemains(t *testing.T) {
 	for name, c := range map[string]struct {
 		files map[string]string
-		want  muster.Code
+		want  model.Code
 	}{
 		"an empty directory":       {nil, ""},
-		"an admin key":             {map[string]string{"admin.key": "x"}, muster.Conflict},
-		"an image":                 {map[string]string{"images/a": "x"}, muster.Conflict},
-		"an image, empty database": {map[string]string{"images/a": "x", "muster.db": ""}, muster.Conflict},
+		"an admin key":             {map[string]string{"admin.key": "x"}, model.Conflict},
+		"an image":                 {map[string]string{"images/a": "x"}, model.Conflict},
+		"an image, empty database": {map[string]string{"images/a": "x", "muster.db": ""}, model.Conflict},
 		"something else":           {map[string]string{"notes": "x"}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -167,7 +167,7 @@ func TestOpen_RefusesToBeginBesideRemains(t *testing.T) {
 			if err == nil {
 				defer s.Close()
 			}
-			if muster.CodeOf(err) != c.want {
+			if model.CodeOf(err) != c.want {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -184,7 +184,7 @@ func TestOpen_RefusesAnEmptyCopyBesideRemains(t *testing.T) {
 	if err == nil {
 		_ = s.Close()
 	}
-	if muster.CodeOf(err) != muster.Conflict || !strings.Contains(err.Error(), "muster backup restore") {
+	if model.CodeOf(err) != model.Conflict || !strings.Contains(err.Error(), "muster backup restore") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -9,13 +9,13 @@ import (
 	"golang.org/x/sys/unix"
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // CheckDisk returns the free space of the data directory's disk, and whether the database can be written. After a write
 // failed because of the disk, each call tries a small write until one succeeds.
-func (s *Store) CheckDisk(ctx context.Context) (muster.Disk, error) {
-	d := muster.Disk{Path: s.o.Dir}
+func (s *Store) CheckDisk(ctx context.Context) (model.Disk, error) {
+	d := model.Disk{Path: s.o.Dir}
 	var disk unix.Statfs_t
 	if err := unix.Statfs(s.o.Dir, &disk); err != nil {
 		return d, fmt.Errorf("read the free space of %s: %w", s.o.Dir, err)

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -25,7 +25,7 @@ func TestStore_CheckDisk(t *testing.T) {
 	})
 	s := open(t, store.Options{Dir: dir})
 	j := newJournal(load(t, s))
-	check := func(when string, low, failed bool) muster.Disk {
+	check := func(when string, low, failed bool) model.Disk {
 		t.Helper()
 		d, err := s.CheckDisk(t.Context())
 		if err != nil || d.Path != dir || d.Size != 8<<20 || d.Low() != low || (d.Failure != "") != failed {
@@ -42,7 +42,7 @@ func TestStore_CheckDisk(t *testing.T) {
 	big := aNode(1)
 	big.Labels["text"] = strings.Repeat("x", 1<<20)
 	err := s.Commit(t.Context(), j.batch(big))
-	if muster.CodeOf(err) != muster.Unavailable {
+	if model.CodeOf(err) != model.Unavailable {
 		t.Fatalf("a commit without room: %v", err)
 	}
 	if d, err := s.CheckDisk(t.Context()); err != nil || !d.Low() {

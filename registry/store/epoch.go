@@ -8,7 +8,7 @@ import (
 	"gorm.io/gorm"
 	"gorm.io/gorm/clause"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // sequenceGap is added to each sequence by a new epoch, so that ids of the lost history are not issued again.
@@ -28,8 +28,8 @@ func BeginEpoch(ctx context.Context, dir, reason string) error {
 
 // BeginEpoch ends the present epoch of an open store and begins a new one. Operators see the reason. fork is the newest
 // server start before the lost history, or nil for the present state. Callers must load the state again: Commit refuses
-// batches of the former epoch with muster.ErrOutcomeUnknown. Don't call it at the same time as Commit.
-func (s *Store) BeginEpoch(ctx context.Context, reason string, fork *muster.ServerStart) error {
+// batches of the former epoch with model.ErrOutcomeUnknown. Don't call it at the same time as Commit.
+func (s *Store) BeginEpoch(ctx context.Context, reason string, fork *model.ServerStart) error {
 	var c counter
 	var m mark
 	err := s.tx(ctx, func(tx *gorm.DB) error {
@@ -73,17 +73,17 @@ func epochsToPass(now, lost map[string]int64) int64 {
 const maxEpochsToPass = 100
 
 // beginEpoch records the former epoch, raises every sequence above its value in lost, and updates c.
-func beginEpoch(tx *gorm.DB, c *counter, reason string, lost map[string]int64, fork *muster.ServerStart) error {
+func beginEpoch(tx *gorm.DB, c *counter, reason string, lost map[string]int64, fork *model.ServerStart) error {
 	now, err := markOf(tx, c)
 	if err != nil {
 		return err
 	}
-	former := &muster.FormerEpoch{Epoch: c.Epoch, Revision: now.Revision, Sequences: now.Sequences, Reason: reason, EndedAt: time.Now().UTC()}
+	former := &model.FormerEpoch{Epoch: c.Epoch, Revision: now.Revision, Sequences: now.Sequences, Reason: reason, EndedAt: time.Now().UTC()}
 	if fork != nil {
 		former.Revision, former.Sequences = fork.Revision, fork.Sequences
 	}
 	names := map[string]bool{}
-	for _, name := range muster.Sequences() {
+	for _, name := range model.Sequences() {
 		names[name] = true
 	}
 	for name := range now.Sequences {
@@ -109,7 +109,7 @@ const keptStarts = 1000
 
 // noteStart records the revision at which a server starts, and the ids that were issued before.
 func noteStart(tx *gorm.DB, m mark, issued map[string]int64) error {
-	start := &muster.ServerStart{Tag: randomHex(4), Epoch: m.Epoch, Revision: m.Revision, Sequences: issued, At: time.Now().UnixMicro()}
+	start := &model.ServerStart{Tag: randomHex(4), Epoch: m.Epoch, Revision: m.Revision, Sequences: issued, At: time.Now().UnixMicro()}
 	if err := tx.Create(start).Error; err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (s *Store) restored(tx *gorm.DB, c *counter, file fileID) (string, error) {
 	case s.o.Restored != "":
 		return s.o.Restored, nil
 	case c.Applied > 0:
-		return "", muster.Errorf(muster.Conflict, "%s is the database of one of several servers, without the "+
+		return "", model.Errorf(model.Conflict, "%s is the database of one of several servers, without the "+
 			"directory servers beside it. If a majority of them runs: remove this one with muster server remove, "+
 			"empty the directory, and join again. If they are lost: run muster server recover --data-dir %s",
 			s.path(), shellWord(s.o.Dir))

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -23,7 +23,7 @@ func copyTo(t *testing.T, to, from string) {
 }
 
 // grow opens the database, commits some nodes, closes it and returns what it had.
-func grow(t *testing.T, dir string, from, to int) *muster.State {
+func grow(t *testing.T, dir string, from, to int) *model.State {
 	t.Helper()
 	s, err := store.Open(t.Context(), store.Options{Dir: dir})
 	if err != nil {
@@ -32,7 +32,7 @@ func grow(t *testing.T, dir string, from, to int) *muster.State {
 	j := newJournal(load(t, s))
 	for n := from; n <= to; n++ {
 		b := j.batch(aNode(n))
-		b.Sequences = map[string]int64{muster.InstanceSequence: int64(n)}
+		b.Sequences = map[string]int64{model.InstanceSequence: int64(n)}
 		commit(t, s, b)
 	}
 	state := load(t, s)
@@ -71,10 +71,10 @@ func TestOpen_NoticesARestore(t *testing.T) {
 				t.Fatalf("the epoch was %s and is %s after %+v", before.Epoch, after.Epoch, after.FormerEpochs)
 			}
 			former := after.FormerEpochs[0]
-			if former.Epoch != before.Epoch || former.Revision != 3 || former.Sequences[muster.InstanceSequence] != 3 || former.Reason == "" {
+			if former.Epoch != before.Epoch || former.Revision != 3 || former.Sequences[model.InstanceSequence] != 3 || former.Reason == "" {
 				t.Errorf("the former epoch is %+v", former)
 			}
-			for _, sequence := range muster.Sequences() {
+			for _, sequence := range model.Sequences() {
 				if after.Sequences[sequence] < 10_000 {
 					t.Errorf("the sequence %s goes on after %d", sequence, after.Sequences[sequence])
 				}
@@ -131,17 +131,17 @@ func TestBeginEpoch(t *testing.T) {
 		t.Fatalf("the epoch is %s after %+v", second.Epoch, second.FormerEpochs)
 	}
 	late := newJournal(second).batch(aNode(4))
-	if err := s.BeginEpoch(t.Context(), "once more", &muster.ServerStart{Revision: 2, Sequences: map[string]int64{muster.InstanceSequence: 2}}); err != nil {
+	if err := s.BeginEpoch(t.Context(), "once more", &model.ServerStart{Revision: 2, Sequences: map[string]int64{model.InstanceSequence: 2}}); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Commit(t.Context(), late); !errors.Is(err, muster.ErrOutcomeUnknown) {
+	if err := s.Commit(t.Context(), late); !errors.Is(err, model.ErrOutcomeUnknown) {
 		t.Errorf("a commit of the former epoch: %v", err)
 	}
 	third := load(t, s)
 	if third.Epoch == second.Epoch || len(third.FormerEpochs) != 2 || third.FormerEpochs[1].Revision != 2 {
 		t.Errorf("the epoch is %s after %+v", third.Epoch, third.FormerEpochs)
 	}
-	if n := third.Sequences[muster.InstanceSequence]; n != 20_003 {
+	if n := third.Sequences[model.InstanceSequence]; n != 20_003 {
 		t.Errorf("ids go on after %d, want 20003", n)
 	}
 	if n := len(third.Starts); n != 4 || third.Starts[n-1].Epoch != third.Epoch || third.Starts[n-1].Revision != 3 {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/mattn/go-sqlite3"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // refused returns the error of an operation that changed nothing. Temporary causes become UNAVAILABLE. Others, such as
@@ -23,7 +23,7 @@ func (s *Store) refused(what string, err error) error {
 	if why == "" {
 		return fmt.Errorf("%s: %w", what, err)
 	}
-	return muster.Errorf(muster.Unavailable, "%s: %s: %w", what, why, err)
+	return model.Errorf(model.Unavailable, "%s: %s: %w", what, why, err)
 }
 
 // transient returns the cause and the next step of a temporary error, or "" for other errors.

@@ -8,14 +8,14 @@ import (
 
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // ChangesAfter returns up to limit changes after a revision, oldest first. With 0 it replays the log from the
 // beginning, which gives the changes that compaction retained. Any other revision below the floor returns COMPACTED,
 // because changes after it may be missing.
-func (s *Store) ChangesAfter(ctx context.Context, after int64, limit int) ([]*muster.Change, error) {
-	var changes []*muster.Change
+func (s *Store) ChangesAfter(ctx context.Context, after int64, limit int) ([]*model.Change, error) {
+	var changes []*model.Change
 	err := s.view(ctx, func(tx *gorm.DB) error {
 		var c counter
 		if err := tx.Take(&c).Error; err != nil {
@@ -30,16 +30,16 @@ func (s *Store) ChangesAfter(ctx context.Context, after int64, limit int) ([]*mu
 }
 
 func (s *Store) compacted(after int64, c counter) error {
-	err := muster.Errorf(muster.Compacted,
+	err := model.Errorf(model.Compacted,
 		"the changes after revision %d are no longer all there, those after %d are: list again", after, c.Floor)
-	err.Details = map[string]any{"oldest": muster.Cursor{Epoch: c.Epoch, Position: c.floor()}.String()}
+	err.Details = map[string]any{"oldest": model.Cursor{Epoch: c.Epoch, Position: c.floor()}.String()}
 	return err
 }
 
 // ChangesOfAfter returns up to limit changes of one object after a revision, oldest first. Below the floor, only those
 // that compaction retained exist.
-func (s *Store) ChangesOfAfter(ctx context.Context, objectID string, after int64, limit int) ([]*muster.Change, error) {
-	var changes []*muster.Change
+func (s *Store) ChangesOfAfter(ctx context.Context, objectID string, after int64, limit int) ([]*model.Change, error) {
+	var changes []*model.Change
 	err := s.history.WithContext(ctx).
 		Where("object_id = ? AND revision > ?", objectID, after).
 		Order("revision").Limit(limit).Find(&changes).Error
@@ -48,13 +48,13 @@ func (s *Store) ChangesOfAfter(ctx context.Context, objectID string, after int64
 
 // LastChanges returns the n newest changes of each object, newest first, with one statement. The map has no objects
 // without changes.
-func (s *Store) LastChanges(ctx context.Context, objectIDs []string, n int) (map[string][]*muster.Change, error) {
+func (s *Store) LastChanges(ctx context.Context, objectIDs []string, n int) (map[string][]*model.Change, error) {
 	ids, err := json.Marshal(objectIDs)
 	if err != nil {
 		return nil, fmt.Errorf("read the log: %w", err)
 	}
 	// A window function would read every change of each object. This reads only n.
-	var changes []*muster.Change
+	var changes []*model.Change
 	err = s.history.WithContext(ctx).Raw(`
 		SELECT changes.* FROM (SELECT DISTINCT value AS id FROM json_each(?)) AS object
 		JOIN changes ON changes.revision IN (
@@ -63,7 +63,7 @@ func (s *Store) LastChanges(ctx context.Context, objectIDs []string, n int) (map
 	if _, err := s.decoded(changes, err); err != nil {
 		return nil, err
 	}
-	last := make(map[string][]*muster.Change, len(objectIDs))
+	last := make(map[string][]*model.Change, len(objectIDs))
 	for _, c := range changes {
 		last[c.ObjectID] = append(last[c.ObjectID], c)
 	}
@@ -72,25 +72,25 @@ func (s *Store) LastChanges(ctx context.Context, objectIDs []string, n int) (map
 
 // PositionAt returns the position of a revision, with the tag of the batch that wrote it. It returns false when the log
 // does not have the revision or it is below the floor.
-func (s *Store) PositionAt(ctx context.Context, revision int64) (muster.Position, bool, error) {
-	var found []muster.Position
+func (s *Store) PositionAt(ctx context.Context, revision int64) (model.Position, bool, error) {
+	var found []model.Position
 	err := s.history.WithContext(ctx).Raw(`
 		SELECT floor AS revision, floor_batch AS tag FROM counter WHERE floor = @revision
 		UNION ALL
 		SELECT revision, batch FROM changes WHERE revision = @revision AND revision > (SELECT floor FROM counter)`,
 		sql.Named("revision", revision)).Scan(&found).Error
 	if err != nil {
-		return muster.Position{}, false, s.refused("read the log", err)
+		return model.Position{}, false, s.refused("read the log", err)
 	}
 	if len(found) == 0 {
-		return muster.Position{}, false, nil
+		return model.Position{}, false, nil
 	}
 	return found[0], true, nil
 }
 
 // decoded decodes the objects of changes and sets their epoch.
-func (s *Store) decoded(changes []*muster.Change, err error) ([]*muster.Change, error) {
-	if muster.CodeOf(err) == muster.Compacted {
+func (s *Store) decoded(changes []*model.Change, err error) ([]*model.Change, error) {
+	if model.CodeOf(err) == model.Compacted {
 		return nil, err
 	}
 	if err != nil {

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
-func revisions(changes []*muster.Change) []int64 {
+func revisions(changes []*model.Change) []int64 {
 	var all []int64
 	for _, c := range changes {
 		all = append(all, c.Revision)
@@ -79,11 +79,11 @@ func TestStore_ReadsTheLog(t *testing.T) {
 func TestStore_RefusesAGap(t *testing.T) {
 	s := open(t, store.Options{Dir: t.TempDir()})
 	j := aLog(t, s)
-	floor, _, err := s.Compact(t.Context(), muster.Retention{Keep: 11, MaxAge: -1})
+	floor, _, err := s.Compact(t.Context(), model.Retention{Keep: 11, MaxAge: -1})
 	if err != nil {
 		t.Fatal(err)
 	}
-	oldest := muster.Cursor{Epoch: j.epoch, Position: floor}.String()
+	oldest := model.Cursor{Epoch: j.epoch, Position: floor}.String()
 	// 20 is the floor: each of the objects has its newest change of the first 20.
 	for after, want := range map[int64][]int64{0: {1, 18, 19, 20, 21}, 20: {21, 22, 23, 24, 25}, 21: {22, 23, 24, 25, 26}} {
 		changes, err := s.ChangesAfter(t.Context(), after, 5)
@@ -92,9 +92,9 @@ func TestStore_RefusesAGap(t *testing.T) {
 		}
 	}
 	for _, after := range []int64{1, 19} {
-		if changes, err := s.ChangesAfter(t.Context(), after, 5); muster.CodeOf(err) != muster.Compacted {
+		if changes, err := s.ChangesAfter(t.Context(), after, 5); model.CodeOf(err) != model.Compacted {
 			t.Errorf("after %d: %v (%v)", after, revisions(changes), err)
-		} else if e, _ := errors.AsType[*muster.Error](err); e.Details["oldest"] != oldest {
+		} else if e, _ := errors.AsType[*model.Error](err); e.Details["oldest"] != oldest {
 			t.Errorf("after %d: the oldest cursor is %v, want %s", after, e.Details["oldest"], oldest)
 		}
 	}
@@ -142,10 +142,10 @@ func TestStore_IsOfNoUseAfterClose(t *testing.T) {
 		"load":    func() error { _, err := s.Load(t.Context()); return err },
 		"commit":  func() error { return s.Commit(t.Context(), j.batch(aNode(1))) },
 		"changes": func() error { _, err := s.ChangesAfter(t.Context(), 0, 1); return err },
-		"compact": func() error { _, _, err := s.Compact(t.Context(), muster.Retention{Keep: 1}); return err },
+		"compact": func() error { _, _, err := s.Compact(t.Context(), model.Retention{Keep: 1}); return err },
 	}
 	for name, call := range calls {
-		if err := call(); muster.CodeOf(err) != muster.Unavailable {
+		if err := call(); model.CodeOf(err) != model.Unavailable {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"gorm.io/gorm"
 	"gorm.io/gorm/clause"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // counter is the only row of its table. It contains the revision, floor and identity of the database.
@@ -33,10 +33,10 @@ type counter struct {
 
 func (counter) TableName() string { return "counter" }
 
-func (c counter) head() muster.Position { return muster.Position{Revision: c.Revision, Tag: c.Batch} }
+func (c counter) head() model.Position { return model.Position{Revision: c.Revision, Tag: c.Batch} }
 
-func (c counter) floor() muster.Position {
-	return muster.Position{Revision: c.Floor, Tag: c.FloorBatch}
+func (c counter) floor() model.Position {
+	return model.Position{Revision: c.Floor, Tag: c.FloorBatch}
 }
 func (c counter) identity() identity { return identity{c.Epoch, c.Term} }
 

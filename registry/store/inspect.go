@@ -14,7 +14,7 @@ import (
 	"github.com/mattn/go-sqlite3"
 	"gorm.io/driver/sqlite"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // applicationID marks an SQLite database as one of muster: "mstr".
@@ -50,11 +50,11 @@ func (s *Store) inspect(ctx context.Context, known int64) error {
 	case found.tables == 0:
 		return s.checkRemains()
 	case found.application != applicationID:
-		return muster.Errorf(muster.Conflict,
+		return model.Errorf(model.Conflict,
 			"%s is a database of another program: %s", s.path(),
 			s.remedyForLoss("move it away, or give another --data-dir"))
 	case found.version > known:
-		return muster.Errorf(muster.Conflict,
+		return model.Errorf(model.Conflict,
 			"%s has schema version %d and this muster knows versions up to %d: upgrade muster, or give another --data-dir",
 			s.path(), found.version, known)
 	case found.damage != "ok":
@@ -71,7 +71,7 @@ func (s *Store) begins() (empty bool, err error) {
 		return true, s.noOrphan()
 	}
 	if err != nil {
-		return false, muster.Errorf(muster.Invalid,
+		return false, model.Errorf(model.Invalid,
 			"the database cannot be used: %w; it has to be a file that this user can read and write", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
@@ -96,7 +96,7 @@ func (s *Store) noOrphan() error {
 		return nil
 	}
 	wal := s.path() + walSuffix
-	return muster.Errorf(muster.Conflict,
+	return model.Errorf(model.Conflict,
 		"%s is there without its database %s: %s", wal, s.path(), s.remedyForLoss(
 			"put the database back beside it, or move the whole directory away to start with an empty registry"))
 }
@@ -135,7 +135,7 @@ func look(ctx context.Context, db *sql.DB) (finding, error) {
 }
 
 func (s *Store) damaged(err error) error {
-	return muster.Errorf(muster.Conflict,
+	return model.Errorf(model.Conflict,
 		"%s is damaged or not a database: %w; %s", s.path(), err,
 		s.remedyForLoss("restore a backup, or move the whole directory away to start with an empty registry"))
 }
@@ -154,7 +154,7 @@ func (s *Store) remedyForLoss(alone string) string {
 
 // unusable returns the error for a database that cannot be opened, with the next step.
 func (s *Store) unusable(err error) error {
-	if _, ok := errors.AsType[*muster.Error](err); ok {
+	if _, ok := errors.AsType[*model.Error](err); ok {
 		return err
 	}
 	cause, _ := errors.AsType[sqlite3.Error](err)
@@ -162,7 +162,7 @@ func (s *Store) unusable(err error) error {
 	case sqlite3.ErrNotADB, sqlite3.ErrCorrupt:
 		return s.damaged(err)
 	case sqlite3.ErrReadonly, sqlite3.ErrPerm, sqlite3.ErrCantOpen:
-		return muster.Errorf(muster.Invalid, "%s cannot be written: %w; let this user write to it", s.path(), err)
+		return model.Errorf(model.Invalid, "%s cannot be written: %w; let this user write to it", s.path(), err)
 	}
 	return s.refused("open "+s.path(), err)
 }

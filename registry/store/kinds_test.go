@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -23,24 +23,24 @@ func TestStore_EachKindOfObject(t *testing.T) {
 	instance.CreatedAt, instance.StartedAt, instance.EndedAt, instance.TerminatedAt = at, &at, &at, &at
 	instance.QueueDeadline, instance.DrainUntil = &at, &at
 	b := j.batch(node, instance)
-	b.Services = []*muster.Service{{
-		ID: "svc-1", InstanceID: instance.ID, Command: []string{}, EnvNames: []string{}, Checks: []muster.Check{},
-		RegisterWhenStable: []muster.RegistrationSpec{}, CheckResults: []muster.CheckResult{},
+	b.Services = []*model.Service{{
+		ID: "svc-1", InstanceID: instance.ID, Command: []string{}, EnvNames: []string{}, Checks: []model.Check{},
+		RegisterWhenStable: []model.RegistrationSpec{}, CheckResults: []model.CheckResult{},
 		CreatedAt: at, StartedAt: &at, EndedAt: &at, RemovedAt: &at, DrainUntil: &at,
 	}}
-	b.Conditions = []*muster.Condition{{Name: muster.Brake, Since: at, Until: &at}}
-	b.Images = []*muster.Image{{Name: "debian", ImportedAt: at}}
-	b.Entries = []*muster.Entry{{Key: "e", Owners: []string{}, RegisteredAt: at}}
-	b.Keys = []*muster.AccessKey{{ID: "k-1", CreatedAt: at, FormerUntil: &at, ExpiresAt: &at, RevokedAt: &at, LastUsedAt: &at}}
-	b.Tokens = []*muster.JoinToken{{ID: "t-1", Used: []muster.TokenUse{}, CreatedAt: at, ExpiresAt: at}}
-	b.Services[0].Replica = &muster.Replica{AppID: "app-1", Release: 1, Number: 2, Serving: true}
-	b.Apps = []*muster.App{{ID: "app-1", Requested: muster.RolloutSettings{Surge: new(0)}, CreatedAt: at, ProgressAt: at}}
-	b.Releases = []*muster.Release{{
-		ID: "app-1/1", CreatedAt: at, Env: muster.Map{"A": "b"}, EnvNames: []string{"A"}, BeforeDeploy: []string{},
-		Settings: muster.AppSettings{Checks: []muster.Check{}, Port: new(0)}, // empty is not absent
+	b.Conditions = []*model.Condition{{Name: model.Brake, Since: at, Until: &at}}
+	b.Images = []*model.Image{{Name: "debian", ImportedAt: at}}
+	b.Entries = []*model.Entry{{Key: "e", Owners: []string{}, RegisteredAt: at}}
+	b.Keys = []*model.AccessKey{{ID: "k-1", CreatedAt: at, FormerUntil: &at, ExpiresAt: &at, RevokedAt: &at, LastUsedAt: &at}}
+	b.Tokens = []*model.JoinToken{{ID: "t-1", Used: []model.TokenUse{}, CreatedAt: at, ExpiresAt: at}}
+	b.Services[0].Replica = &model.Replica{AppID: "app-1", Release: 1, Number: 2, Serving: true}
+	b.Apps = []*model.App{{ID: "app-1", Requested: model.RolloutSettings{Surge: new(0)}, CreatedAt: at, ProgressAt: at}}
+	b.Releases = []*model.Release{{
+		ID: "app-1/1", CreatedAt: at, Env: model.Map{"A": "b"}, EnvNames: []string{"A"}, BeforeDeploy: []string{},
+		Settings: model.AppSettings{Checks: []model.Check{}, Port: new(0)}, // empty is not absent
 	}}
-	b.VolumeRecords = []*muster.VolumeRecord{{Name: "data", Home: "gone", Every: 7, AttemptedAt: &at, Verification: &muster.Verification{Took: 1}}}
-	b.VolumeJobs = []*muster.VolumeJob{{ID: "job-1", Volumes: []muster.JobVolume{{Name: "data"}}, CreatedAt: at, StartedAt: &at, EndedAt: &at}}
+	b.VolumeRecords = []*model.VolumeRecord{{Name: "data", Home: "gone", Every: 7, AttemptedAt: &at, Verification: &model.Verification{Took: 1}}}
+	b.VolumeJobs = []*model.VolumeJob{{ID: "job-1", Volumes: []model.JobVolume{{Name: "data"}}, CreatedAt: at, StartedAt: &at, EndedAt: &at}}
 	commit(t, s, b)
 
 	got := load(t, s)
@@ -56,11 +56,11 @@ func TestStore_EachKindOfObject(t *testing.T) {
 	}
 
 	b = j.batch()
-	b.DeletedNodes, b.DeletedInstances, b.DeletedServices = []muster.NodeUID{node.UID}, []muster.InstanceID{instance.ID}, []muster.ServiceID{"svc-1"}
-	b.DeletedApps, b.DeletedReleases = []muster.AppID{"app-1"}, []string{"app-1/1"}
+	b.DeletedNodes, b.DeletedInstances, b.DeletedServices = []model.NodeUID{node.UID}, []model.InstanceID{instance.ID}, []model.ServiceID{"svc-1"}
+	b.DeletedApps, b.DeletedReleases = []model.AppID{"app-1"}, []string{"app-1/1"}
 	b.DeletedVolumeRecords, b.DeletedVolumeJobs = []string{"data"}, []string{"job-1"}
 	b.DeletedImages, b.DeletedEntries = []string{"debian"}, []string{"e"}
-	b.DeletedKeys, b.DeletedTokens = []muster.KeyID{"k-1"}, []muster.TokenID{"t-1"}
+	b.DeletedKeys, b.DeletedTokens = []model.KeyID{"k-1"}, []model.TokenID{"t-1"}
 	commit(t, s, b)
 	got = load(t, s)
 	left := len(got.Nodes) + len(got.Instances) + len(got.Services) + len(got.Images) + len(got.Entries) + len(got.Keys) + len(got.Tokens)

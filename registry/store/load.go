@@ -7,12 +7,12 @@ import (
 
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Load returns the whole state as of one commit, without the change log.
-func (s *Store) Load(ctx context.Context) (*muster.State, error) {
-	var state *muster.State
+func (s *Store) Load(ctx context.Context) (*model.State, error) {
+	var state *model.State
 	err := s.view(ctx, func(tx *gorm.DB) (err error) {
 		state, err = readState(tx)
 		return err
@@ -21,7 +21,7 @@ func (s *Store) Load(ctx context.Context) (*muster.State, error) {
 		return nil, s.refused("load", err)
 	}
 	if found, self := (identity{state.Epoch, state.Term}), *s.self.Load(); found != self {
-		return nil, muster.Errorf(muster.Conflict,
+		return nil, model.Errorf(model.Conflict,
 			"another server took over the data directory %s (term %d, this one's is %d): stop one of them",
 			s.o.Dir, found.term, self.term)
 	}
@@ -29,8 +29,8 @@ func (s *Store) Load(ctx context.Context) (*muster.State, error) {
 }
 
 // readState reads the state in one transaction.
-func readState(tx *gorm.DB) (*muster.State, error) {
-	state := &muster.State{Sequences: map[string]int64{}}
+func readState(tx *gorm.DB) (*model.State, error) {
+	state := &model.State{Sequences: map[string]int64{}}
 	var c counter
 	var sequences []*sequence
 	err := errors.Join(
@@ -40,7 +40,7 @@ func readState(tx *gorm.DB) (*muster.State, error) {
 		tx.Order("ended_at").Find(&state.FormerEpochs).Error,
 		tx.Order("id").Find(&state.Starts).Error,
 	)
-	for _, t := range tables(state, &muster.Batch{}, &muster.Change{}) {
+	for _, t := range tables(state, &model.Batch{}, &model.Change{}) {
 		err = errors.Join(err, t.load(tx))
 	}
 	state.ClusterUID, state.Epoch, state.Term = c.ClusterUID, c.Epoch, c.Term

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // lockName is the file that a process locks to use the data directory. It is never deleted, because a process could
@@ -20,15 +20,15 @@ const lockName = "muster.lock"
 // claim locks a data directory, which it creates if it is missing. Closing the file or ending the process unlocks it.
 func claim(dir string) (*lockFile, error) {
 	if dir == "" {
-		return nil, muster.Errorf(muster.Invalid, "the data directory has no name: give one with --data-dir")
+		return nil, model.Errorf(model.Invalid, "the data directory has no name: give one with --data-dir")
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"the data directory %s cannot be made: %w; give another --data-dir, or make it and let this user write to it", dir, err)
 	}
 	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, muster.Errorf(muster.Invalid,
+		return nil, model.Errorf(model.Invalid,
 			"the data directory %s cannot be written: %w; let this user write to it, or give another --data-dir",
 			dir, err)
 	}
@@ -44,11 +44,11 @@ func claim(dir string) (*lockFile, error) {
 func lock(f *os.File, dir string) error {
 	err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
-		return muster.Errorf(muster.Conflict,
+		return model.Errorf(model.Conflict,
 			"the data directory %s is in use by %s: stop that server, or give another --data-dir", dir, holder(f))
 	}
 	if err != nil {
-		return muster.Errorf(muster.Invalid,
+		return model.Errorf(model.Invalid,
 			"the data directory %s cannot be locked: %w; give another --data-dir", dir, err)
 	}
 	return nil

@@ -5,11 +5,11 @@ import (
 
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // RegistryLogins returns the settings of all OCI registries, sorted by host.
-func (s *Store) RegistryLogins(ctx context.Context) (all []*muster.RegistryLogin, err error) {
+func (s *Store) RegistryLogins(ctx context.Context) (all []*model.RegistryLogin, err error) {
 	if err := s.history.WithContext(ctx).Order("host").Find(&all).Error; err != nil {
 		return nil, s.refused("read the logins of registries", err)
 	}
@@ -17,8 +17,8 @@ func (s *Store) RegistryLogins(ctx context.Context) (all []*muster.RegistryLogin
 }
 
 // SaveRegistryLogin adds or replaces the settings of a registry. It causes no revision.
-func (s *Store) SaveRegistryLogin(ctx context.Context, l muster.RegistryLogin) error {
-	if err := s.tx(ctx, func(tx *gorm.DB) error { return upsert(tx, []*muster.RegistryLogin{&l}) }); err != nil {
+func (s *Store) SaveRegistryLogin(ctx context.Context, l model.RegistryLogin) error {
+	if err := s.tx(ctx, func(tx *gorm.DB) error { return upsert(tx, []*model.RegistryLogin{&l}) }); err != nil {
 		return s.refused("save the login of a registry", err)
 	}
 	return nil
@@ -26,7 +26,7 @@ func (s *Store) SaveRegistryLogin(ctx context.Context, l muster.RegistryLogin) e
 
 // DeleteRegistryLogin deletes the settings of a registry, if there are any. It causes no revision.
 func (s *Store) DeleteRegistryLogin(ctx context.Context, host string) error {
-	err := s.tx(ctx, func(tx *gorm.DB) error { return tx.Delete(&muster.RegistryLogin{}, "host = ?", host).Error })
+	err := s.tx(ctx, func(tx *gorm.DB) error { return tx.Delete(&model.RegistryLogin{}, "host = ?", host).Error })
 	if err != nil {
 		return s.refused("delete the login of a registry", err)
 	}

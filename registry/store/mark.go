@@ -8,7 +8,7 @@ import (
 
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // markOffset is the position of the mark in the lock file, after the server's pid.
@@ -60,7 +60,7 @@ func (l *lockFile) begin(m mark) {
 
 // advance writes the mark after a durable commit. It does not sync the file: after a power failure the mark may be
 // older than the database, which is harmless.
-func (l *lockFile) advance(b *muster.Batch) {
+func (l *lockFile) advance(b *model.Batch) {
 	if b.To == b.From {
 		return
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -32,7 +32,7 @@ func TestOpen_GivesANewDatabaseItsIdentity(t *testing.T) {
 	if len(first.ClusterUID) != 32 || len(first.Epoch) != 16 || !hex.MatchString(first.ClusterUID+first.Epoch) {
 		t.Errorf("cluster %q, epoch %q", first.ClusterUID, first.Epoch)
 	}
-	if first.Head != (muster.Position{}) || first.Floor != (muster.Position{}) {
+	if first.Head != (model.Position{}) || first.Floor != (model.Position{}) {
 		t.Errorf("head %v, floor %v", first.Head, first.Floor)
 	}
 	if names := slices.Sorted(maps.Keys(contents(t, dir))); !slices.Equal(names, []string{"muster.db", "muster.lock"}) {
@@ -95,11 +95,11 @@ func TestStore_NoticesAnotherLeader(t *testing.T) {
 	s := open(t, store.Options{Dir: dir})
 	j := newJournal(load(t, s))
 	raw(t, dir, "UPDATE counter SET term = term + 1")
-	if err := s.Commit(t.Context(), j.batch(aNode(1))); !errors.Is(err, muster.ErrOutcomeUnknown) {
+	if err := s.Commit(t.Context(), j.batch(aNode(1))); !errors.Is(err, model.ErrOutcomeUnknown) {
 		t.Errorf("commit: %v", err)
 	}
 	want := "another server took over the data directory " + dir + " (term 2, this one's is 1): stop one of them"
-	if _, err := s.Load(t.Context()); muster.CodeOf(err) != muster.Conflict || err.Error() != want {
+	if _, err := s.Load(t.Context()); model.CodeOf(err) != model.Conflict || err.Error() != want {
 		t.Errorf("load: %v, want %s", err, want)
 	}
 }

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/thread"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -22,47 +22,47 @@ func TestOpen_Refuses(t *testing.T) {
 	cases := []struct {
 		name    string
 		prepare func(t *testing.T, dir string) // dir is not there yet
-		code    muster.Code
+		code    model.Code
 		message string // with DIR for the directory
 	}{
 		{
-			"a second server", func(t *testing.T, dir string) { open(t, store.Options{Dir: dir}) }, muster.Conflict,
+			"a second server", func(t *testing.T, dir string) { open(t, store.Options{Dir: dir}) }, model.Conflict,
 			fmt.Sprintf("the data directory DIR is in use by another muster server (pid %d): stop that server, or give another --data-dir", os.Getpid()),
 		},
 		{
-			"a file in place of the directory", func(t *testing.T, dir string) { write(t, dir, "x") }, muster.Invalid,
+			"a file in place of the directory", func(t *testing.T, dir string) { write(t, dir, "x") }, model.Invalid,
 			"the data directory DIR cannot be made: mkdir DIR: not a directory; give another --data-dir, or make it and let this user write to it",
 		},
 		{
-			"a file that is no database", func(t *testing.T, dir string) { put(t, dir, "muster.db", strings.Repeat("hello ", 1000)) }, muster.Conflict,
+			"a file that is no database", func(t *testing.T, dir string) { put(t, dir, "muster.db", strings.Repeat("hello ", 1000)) }, model.Conflict,
 			"DIR/muster.db is damaged or not a database: it does not begin like a database; restore a backup, or move the whole directory away to start with an empty registry",
 		},
 		{
-			"a short file that is no database", func(t *testing.T, dir string) { put(t, dir, "muster.db", "hi") }, muster.Conflict,
+			"a short file that is no database", func(t *testing.T, dir string) { put(t, dir, "muster.db", "hi") }, model.Conflict,
 			"DIR/muster.db is damaged or not a database: it does not begin like a database; restore a backup, or move the whole directory away to start with an empty registry",
 		},
 		{
-			"a database without its second half", truncated, muster.Conflict,
+			"a database without its second half", truncated, model.Conflict,
 			"DIR/muster.db is damaged or not a database: database disk image is malformed; restore a backup, or move the whole directory away to start with an empty registry",
 		},
 		{
-			"a database with a page overwritten", overwritten, muster.Conflict,
+			"a database with a page overwritten", overwritten, model.Conflict,
 			"DIR/muster.db is damaged or not a database: *; restore a backup, or move the whole directory away to start with an empty registry",
 		},
 		{
-			"a write-ahead log without its database", func(t *testing.T, dir string) { put(t, dir, "muster.db-wal", "commits") }, muster.Conflict,
+			"a write-ahead log without its database", func(t *testing.T, dir string) { put(t, dir, "muster.db-wal", "commits") }, model.Conflict,
 			"DIR/muster.db-wal is there without its database DIR/muster.db: put the database back beside it, or move the whole directory away to start with an empty registry",
 		},
 		{
-			"a directory in place of the database", func(t *testing.T, dir string) { put(t, filepath.Join(dir, "muster.db"), "x", "") }, muster.Invalid,
+			"a directory in place of the database", func(t *testing.T, dir string) { put(t, filepath.Join(dir, "muster.db"), "x", "") }, model.Invalid,
 			"the database cannot be used: open DIR/muster.db: is a directory; it has to be a file that this user can read and write",
 		},
 		{
-			"another program's database", foreign, muster.Conflict,
+			"another program's database", foreign, model.Conflict,
 			"DIR/muster.db is a database of another program: move it away, or give another --data-dir",
 		},
 		{
-			"a newer database", newer, muster.Conflict,
+			"a newer database", newer, model.Conflict,
 			"DIR/muster.db has schema version * and this muster knows versions up to *: upgrade muster, or give another --data-dir",
 		},
 	}
@@ -76,7 +76,7 @@ func TestOpen_Refuses(t *testing.T) {
 				_ = s.Close()
 				t.Fatal("it was opened")
 			}
-			if code := muster.CodeOf(err); code != c.code {
+			if code := model.CodeOf(err); code != c.code {
 				t.Errorf("code %s, want %s", code, c.code)
 			}
 			want := regexp.QuoteMeta(strings.ReplaceAll(c.message, "DIR", dir))
@@ -89,7 +89,7 @@ func TestOpen_Refuses(t *testing.T) {
 }
 
 func TestOpen_RefusesWithoutAName(t *testing.T) {
-	if _, err := store.Open(t.Context(), store.Options{}); muster.CodeOf(err) != muster.Invalid {
+	if _, err := store.Open(t.Context(), store.Options{}); model.CodeOf(err) != model.Invalid {
 		t.Errorf("got %v", err)
 	}
 }
@@ -139,7 +139,7 @@ func TestOpen_RefusesWhatItMayNotWrite(t *testing.T) {
 				}
 				return err
 			})
-			if muster.CodeOf(err) != muster.Invalid {
+			if model.CodeOf(err) != model.Invalid {
 				t.Fatalf("got %v", err)
 			}
 			want := regexp.QuoteMeta(strings.ReplaceAll(c.message, "DIR", dir))

@@ -11,7 +11,7 @@ import (
 	"gorm.io/driver/sqlite"
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Log is the replicated log of several servers.
@@ -86,7 +86,7 @@ func (s *Store) Apply(ctx context.Context, index uint64, encoded []byte) (taken 
 }
 
 func (s *Store) tooOld(format int64) error {
-	return muster.Errorf(muster.Conflict,
+	return model.Errorf(model.Conflict,
 		"the other servers write format %d, and this version knows formats up to %d: upgrade it", format, s.format)
 }
 
@@ -143,7 +143,7 @@ func (s *Store) resume(ctx context.Context) error {
 		return err
 	}
 	if s.o.Restored == "" && !fileIDOf(s.path()).same(parseFileID(c.File)) {
-		return muster.Errorf(muster.Conflict,
+		return model.Errorf(model.Conflict,
 			"%s is a copy of the data directory of one of several servers, and could vote twice. If a majority of "+
 				"the servers runs: remove this one with muster server remove, empty the directory, and join again. "+
 				"If they are lost: run muster server recover --data-dir %s", s.o.Dir, shellWord(s.o.Dir))

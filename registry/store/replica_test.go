@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/rowtest"
+	"github.com/muster-cloud/muster/internal/test/rowtest"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -95,13 +95,13 @@ func everyWrite(t *testing.T, s *store.Store, text string, r *rand.Rand) {
 	b.Audit[0].ID, b.Sequences = 0, map[string]int64{text: r.Int64()}
 	commit(t, s, b)
 	commit(t, s, j.batch(node, node))
-	_, _, compacted := s.Compact(ctx, muster.Retention{Keep: 1 + r.IntN(3), MaxAge: -1, BatchRows: 2})
+	_, _, compacted := s.Compact(ctx, model.Retention{Keep: 1 + r.IntN(3), MaxAge: -1, BatchRows: 2})
 	err := errors.Join(compacted,
-		s.SaveLastSeen(ctx, map[muster.NodeUID]time.Time{node.UID: at}),
-		s.SaveLastUsed(ctx, map[muster.KeyID]time.Time{muster.KeyID(text): at}),
+		s.SaveLastSeen(ctx, map[model.NodeUID]time.Time{node.UID: at}),
+		s.SaveLastUsed(ctx, map[model.KeyID]time.Time{model.KeyID(text): at}),
 		s.SaveAuthority(ctx, []byte(text)), s.SaveVolumeBackupKey(ctx, text), s.SaveFeedLayout(ctx, text),
-		s.SaveBackup(ctx, &muster.Backup{At: at, Target: text}),
-		s.SaveRegistryLogin(ctx, muster.RegistryLogin{Host: text}), s.DeleteRegistryLogin(ctx, "text0"),
+		s.SaveBackup(ctx, &model.Backup{At: at, Target: text}),
+		s.SaveRegistryLogin(ctx, model.RegistryLogin{Host: text}), s.DeleteRegistryLogin(ctx, "text0"),
 		s.ForgetAudit(ctx, at), s.ForgetRequests(ctx, at))
 	if err != nil {
 		t.Fatal(err)
@@ -166,11 +166,11 @@ func TestReplica_AppliesOnlyWhatFits(t *testing.T) {
 		}
 	}
 	newer.Replicate(&sharedLog{stores: []*store.Store{follower}, entries: make([][]byte, 2)})
-	if err := newer.TakeOver(ctx); muster.CodeOf(err) != muster.Conflict || !strings.Contains(err.Error(), "upgrade") {
+	if err := newer.TakeOver(ctx); model.CodeOf(err) != model.Conflict || !strings.Contains(err.Error(), "upgrade") {
 		t.Errorf("an entry of a newer version: %v", err)
 	}
 	file := filepath.Join(t.TempDir(), "copy")
-	if err := errors.Join(newer.Snapshot(ctx, file), follower.Install(ctx, file)); muster.CodeOf(err) != muster.Conflict {
+	if err := errors.Join(newer.Snapshot(ctx, file), follower.Install(ctx, file)); model.CodeOf(err) != model.Conflict {
 		t.Errorf("the database of a newer version: %v", err)
 	}
 	if diff := cmp.Diff(before, rowtest.Tables(t, dir)); diff != "" || follower.Applied() != 2 {

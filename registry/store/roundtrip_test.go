@@ -12,7 +12,7 @@ import (
 	"gorm.io/gorm/schema"
 	"pgregory.net/rapid"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -24,10 +24,10 @@ func texts() *rapid.Generator[string] {
 	)
 }
 
-func stringMaps() *rapid.Generator[muster.Map] {
+func stringMaps() *rapid.Generator[model.Map] {
 	return rapid.OneOf(
-		rapid.Just[muster.Map](nil),
-		rapid.Map(rapid.MapOf(texts(), texts()), func(m map[string]string) muster.Map { return m }),
+		rapid.Just[model.Map](nil),
+		rapid.Map(rapid.MapOf(texts(), texts()), func(m map[string]string) model.Map { return m }),
 	)
 }
 
@@ -43,15 +43,15 @@ func times() *rapid.Generator[time.Time] {
 	)
 }
 
-func nodes(n int) *rapid.Generator[*muster.Node] {
-	return rapid.Custom(func(t *rapid.T) *muster.Node {
-		return &muster.Node{
-			UID: muster.NodeUID(fmt.Sprintf("%016x", n)), ID: muster.NodeID(texts().Draw(t, "id")),
+func nodes(n int) *rapid.Generator[*model.Node] {
+	return rapid.Custom(func(t *rapid.T) *model.Node {
+		return &model.Node{
+			UID: model.NodeUID(fmt.Sprintf("%016x", n)), ID: model.NodeID(texts().Draw(t, "id")),
 			Hostname: texts().Draw(t, "hostname"), Addr: texts().Draw(t, "addr"), Port: rapid.Int().Draw(t, "port"),
-			Role: muster.NodeRole(texts().Draw(t, "role")), CPUCount: rapid.Int().Draw(t, "cpu"),
+			Role: model.NodeRole(texts().Draw(t, "role")), CPUCount: rapid.Int().Draw(t, "cpu"),
 			MemoryMB: rapid.Int().Draw(t, "memory"), Labels: stringMaps().Draw(t, "labels"), Images: lists().Draw(t, "images"),
 			Version: texts().Draw(t, "version"), BootID: texts().Draw(t, "boot id"),
-			Incarnation: rapid.Int64().Draw(t, "incarnation"), Status: muster.NodeStatus(texts().Draw(t, "status")),
+			Incarnation: rapid.Int64().Draw(t, "incarnation"), Status: model.NodeStatus(texts().Draw(t, "status")),
 			StatusReason: texts().Draw(t, "reason"), Schedulable: rapid.Bool().Draw(t, "schedulable"),
 			Subnet: texts().Draw(t, "subnet"), RegisteredAt: times().Draw(t, "registered at"),
 			BirthHash: texts().Draw(t, "birth hash"), LastSeen: times().Draw(t, "last seen"),
@@ -59,16 +59,16 @@ func nodes(n int) *rapid.Generator[*muster.Node] {
 	})
 }
 
-func instances(n int, uids []muster.NodeUID) *rapid.Generator[*muster.Instance] {
-	uid := rapid.SampledFrom(append([]muster.NodeUID{""}, uids...))
-	return rapid.Custom(func(t *rapid.T) *muster.Instance {
-		return &muster.Instance{
-			ID: muster.InstanceIDOf(int64(n)), Name: texts().Draw(t, "name"), NodeUID: uid.Draw(t, "node"),
-			Type: muster.InstanceType(texts().Draw(t, "type")), CPULimit: rapid.Int().Draw(t, "cpu"),
+func instances(n int, uids []model.NodeUID) *rapid.Generator[*model.Instance] {
+	uid := rapid.SampledFrom(append([]model.NodeUID{""}, uids...))
+	return rapid.Custom(func(t *rapid.T) *model.Instance {
+		return &model.Instance{
+			ID: model.InstanceIDOf(int64(n)), Name: texts().Draw(t, "name"), NodeUID: uid.Draw(t, "node"),
+			Type: model.InstanceType(texts().Draw(t, "type")), CPULimit: rapid.Int().Draw(t, "cpu"),
 			MemLimitMB: rapid.Int().Draw(t, "memory"), BaseImage: texts().Draw(t, "image"),
 			Command: lists().Draw(t, "command"), EnvNames: lists().Draw(t, "env names"), Labels: stringMaps().Draw(t, "labels"),
-			NodeSelector: stringMaps().Draw(t, "selector"), Status: muster.InstanceStatus(texts().Draw(t, "status")),
-			StatusReason: texts().Draw(t, "reason"), Desired: muster.DesiredStatus(texts().Draw(t, "desired")),
+			NodeSelector: stringMaps().Draw(t, "selector"), Status: model.InstanceStatus(texts().Draw(t, "status")),
+			StatusReason: texts().Draw(t, "reason"), Desired: model.DesiredStatus(texts().Draw(t, "desired")),
 			Generation: rapid.Int64().Draw(t, "generation"), Machine: texts().Draw(t, "machine"),
 			Addr: texts().Draw(t, "addr"), PID: rapid.Ptr(rapid.Int(), true).Draw(t, "pid"),
 			ExitCode: rapid.Ptr(rapid.Int(), true).Draw(t, "exit"), CreatedAt: times().Draw(t, "created"),
@@ -87,7 +87,7 @@ func TestStore_LoadsWhatWasWritten(t *testing.T) {
 	j := newJournal(load(t, s))
 	rapid.Check(t, func(t *rapid.T) {
 		var all []any
-		var uids []muster.NodeUID
+		var uids []model.NodeUID
 		for n := range 3 {
 			node := nodes(n).Draw(t, "node")
 			all, uids = append(all, node), append(uids, node.UID)
@@ -141,21 +141,21 @@ func TestStore_KeepsChangesWhole(t *testing.T) {
 	node := aNode(1)
 	b := j.batch(node, anInstance(1, node), node)
 	first, last := b.Changes[0], b.Changes[2]
-	last.Previous = &muster.Facets{Labels: muster.Map{"a": "b"}, Role: muster.Compute, Schedulable: true, NodeUID: "n"}
+	last.Previous = &model.Facets{Labels: model.Map{"a": "b"}, Role: model.Compute, Schedulable: true, NodeUID: "n"}
 	last.PreviousStatus, last.Status, last.Deleted = "HEALTHY", "REMOVED", true
 	until := last.At.Add(time.Hour)
-	brake := &muster.Condition{Name: muster.Brake, Status: muster.Holds, Reason: "a test", Since: last.At, Until: &until, Revision: b.To + 1}
-	b.Conditions = []*muster.Condition{brake}
-	image := &muster.Image{
+	brake := &model.Condition{Name: model.Brake, Status: model.Holds, Reason: "a test", Since: last.At, Until: &until, Revision: b.To + 1}
+	b.Conditions = []*model.Condition{brake}
+	image := &model.Image{
 		Name: "debian", Digest: "sha256:a", Size: 1, UnpackedSize: 1 << 40, Entries: 2, Boot: true, Source: "a test",
 		ImportedAt: last.At, Revision: b.To + 2,
 	}
-	b.Images = []*muster.Image{image, {Name: "gone", ImportedAt: last.At}}
-	b.Changes = append(b.Changes, &muster.Change{
-		Revision: b.To + 1, Batch: b.Tag, At: last.At, Kind: muster.KindCluster, ObjectID: string(brake.Name), Status: "HOLDS", Condition: brake,
+	b.Images = []*model.Image{image, {Name: "gone", ImportedAt: last.At}}
+	b.Changes = append(b.Changes, &model.Change{
+		Revision: b.To + 1, Batch: b.Tag, At: last.At, Kind: model.KindCluster, ObjectID: string(brake.Name), Status: "HOLDS", Condition: brake,
 	})
-	b.Changes = append(b.Changes, &muster.Change{
-		Revision: b.To + 2, Batch: b.Tag, At: last.At, Kind: muster.KindImage, ObjectID: image.ObjectID(), Image: image,
+	b.Changes = append(b.Changes, &model.Change{
+		Revision: b.To + 2, Batch: b.Tag, At: last.At, Kind: model.KindImage, ObjectID: image.ObjectID(), Image: image,
 	})
 	b.To += 2
 	b.DeletedImages = []string{"gone"}
@@ -209,7 +209,7 @@ func TestStore_WritesUTC(t *testing.T) {
 	instance.CreatedAt, instance.EndedAt = instance.CreatedAt.In(zone), new(instance.CreatedAt.In(zone))
 	b := j.batch(node, instance)
 	b.Changes[0].At = b.Changes[0].At.In(zone)
-	b.Requests = []*muster.Request{{Principal: "p", RequestID: "r", At: epochStart().In(zone)}}
+	b.Requests = []*model.Request{{Principal: "p", RequestID: "r", At: epochStart().In(zone)}}
 	commit(t, s, b)
 	if b.Nodes[0].RegisteredAt.Location() != zone || b.Instances[0].CreatedAt.Location() != zone {
 		t.Error("the batch was changed")
@@ -240,20 +240,20 @@ func TestStore_HasAColumnForEachField(t *testing.T) {
 	dir := t.TempDir()
 	open(t, store.Options{Dir: dir})
 	db := rawDB(t, dir)
-	for _, model := range []any{
-		muster.Node{},
-		muster.Instance{},
-		muster.Service{},
-		muster.Condition{},
-		muster.Image{},
-		muster.Entry{},
-		muster.AccessKey{},
-		muster.JoinToken{},
-		muster.AuditEntry{},
-		muster.Change{},
-		muster.Request{},
+	for _, row := range []any{
+		model.Node{},
+		model.Instance{},
+		model.Service{},
+		model.Condition{},
+		model.Image{},
+		model.Entry{},
+		model.AccessKey{},
+		model.JoinToken{},
+		model.AuditEntry{},
+		model.Change{},
+		model.Request{},
 	} {
-		parsed, err := schema.Parse(model, &sync.Map{}, schema.NamingStrategy{})
+		parsed, err := schema.Parse(row, &sync.Map{}, schema.NamingStrategy{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // silenceName is the name of the file that SaveSilence writes.
@@ -17,15 +17,15 @@ const silenceName = "silence.json"
 
 // silence is the content of that file: how long nodes had been silent at a time.
 type silence struct {
-	Term  int64                            `json:"term,omitempty"`
-	Epoch string                           `json:"epoch"`
-	At    time.Time                        `json:"at"`
-	Nodes map[muster.NodeUID]time.Duration `json:"nodes"`
+	Term  int64                           `json:"term,omitempty"`
+	Epoch string                          `json:"epoch"`
+	At    time.Time                       `json:"at"`
+	Nodes map[model.NodeUID]time.Duration `json:"nodes"`
 }
 
 // SaveSilence stores how long nodes have been silent, for the next start of the server. The file is outside of the
 // database and not synced. If it is missing after a power failure, every node gets the whole start-up grace.
-func (s *Store) SaveSilence(at time.Time, nodes map[muster.NodeUID]time.Duration) error {
+func (s *Store) SaveSilence(at time.Time, nodes map[model.NodeUID]time.Duration) error {
 	self := s.self.Load()
 	text, err := json.Marshal(silence{self.term, self.epoch, at, nodes})
 	if err != nil {
@@ -42,7 +42,7 @@ func (s *Store) SaveSilence(at time.Time, nodes map[muster.NodeUID]time.Duration
 }
 
 // EndSilence removes nodes from the data that SaveSilence stored, by appending their uids to the file.
-func (s *Store) EndSilence(nodes []muster.NodeUID) error {
+func (s *Store) EndSilence(nodes []model.NodeUID) error {
 	file, err := os.OpenFile(filepath.Join(s.o.Dir, silenceName), os.O_WRONLY|os.O_APPEND, 0)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -59,7 +59,7 @@ func (s *Store) EndSilence(nodes []muster.NodeUID) error {
 
 // Silence returns the data of the last SaveSilence and its time. It returns nil when the data is unreadable or belongs
 // to another epoch.
-func (s *Store) Silence() (at time.Time, nodes map[muster.NodeUID]time.Duration) {
+func (s *Store) Silence() (at time.Time, nodes map[model.NodeUID]time.Duration) {
 	text, err := os.ReadFile(filepath.Join(s.o.Dir, silenceName))
 	if err != nil {
 		return time.Time{}, nil
@@ -73,7 +73,7 @@ func (s *Store) Silence() (at time.Time, nodes map[muster.NodeUID]time.Duration)
 		return time.Time{}, nil
 	}
 	for parts.More() {
-		var ended []muster.NodeUID
+		var ended []model.NodeUID
 		if parts.Decode(&ended) != nil {
 			return time.Time{}, nil
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -18,21 +18,21 @@ func TestSilence_EndsNodeByNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if err := s.EndSilence([]muster.NodeUID{"a"}); err != nil {
+	if err := s.EndSilence([]model.NodeUID{"a"}); err != nil {
 		t.Fatalf("before anything was saved: %v", err)
 	}
 	at := time.Now()
-	all := map[muster.NodeUID]time.Duration{"a": time.Second, "b": time.Minute, "c": time.Hour, "d": 1}
+	all := map[model.NodeUID]time.Duration{"a": time.Second, "b": time.Minute, "c": time.Hour, "d": 1}
 	if err := s.SaveSilence(at, all); err != nil {
 		t.Fatal(err)
 	}
-	for _, ended := range [][]muster.NodeUID{{"a", "d"}, {"c", "unknown"}} {
+	for _, ended := range [][]model.NodeUID{{"a", "d"}, {"c", "unknown"}} {
 		if err := s.EndSilence(ended); err != nil {
 			t.Fatal(err)
 		}
 	}
 	savedAt, left := s.Silence()
-	if want := (map[muster.NodeUID]time.Duration{"b": time.Minute}); !maps.Equal(left, want) || !savedAt.Equal(at) {
+	if want := (map[model.NodeUID]time.Duration{"b": time.Minute}); !maps.Equal(left, want) || !savedAt.Equal(at) {
 		t.Errorf("got %v of %s, want %v of %s", left, savedAt, want, at)
 	}
 	name := filepath.Join(dir, "silence.json")

@@ -12,7 +12,7 @@ import (
 	"gorm.io/driver/sqlite"
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // snapshotPages is the number of pages copied between two checks of the context: 4 MiB.
@@ -87,7 +87,7 @@ func copyPages(ctx context.Context, to, from *sqlite3.SQLiteConn) error {
 // Examine reads a whole database file that no server uses, and returns its state as Load does. It does not modify the
 // file. If the schema is older, it returns an empty state. INVALID: the file is damaged or not a database of muster;
 // CONFLICT: a newer muster wrote it.
-func Examine(ctx context.Context, path string) (state *muster.State, err error) {
+func Examine(ctx context.Context, path string) (state *model.State, err error) {
 	known, err := newest(embedded())
 	if err != nil {
 		return nil, err
@@ -100,13 +100,13 @@ func Examine(ctx context.Context, path string) (state *muster.State, err error) 
 	defer func() { err = errors.Join(err, db.Close()) }()
 	found, err := look(ctx, db)
 	if err != nil {
-		return nil, muster.Errorf(muster.Invalid, "the database cannot be read: %w", err)
+		return nil, model.Errorf(model.Invalid, "the database cannot be read: %w", err)
 	}
 	switch {
 	case found.application != applicationID || found.version == 0:
-		return nil, muster.Errorf(muster.Invalid, "the database is not one of muster")
+		return nil, model.Errorf(model.Invalid, "the database is not one of muster")
 	case found.version > known:
-		return nil, muster.Errorf(muster.Conflict,
+		return nil, model.Errorf(model.Conflict,
 			"the database has schema version %d and this muster knows versions up to %d: upgrade muster",
 			found.version, known)
 	}
@@ -114,7 +114,7 @@ func Examine(ctx context.Context, path string) (state *muster.State, err error) 
 		return nil, err
 	}
 	if found.version < known {
-		return &muster.State{}, nil // it can be loaded only after a migration
+		return &model.State{}, nil // it can be loaded only after a migration
 	}
 	g, err := gorm.Open(sqlite.New(sqlite.Config{Conn: db}),
 		&gorm.Config{SkipDefaultTransaction: true, Logger: &counting{}})
@@ -123,7 +123,7 @@ func Examine(ctx context.Context, path string) (state *muster.State, err error) 
 	}
 	state, err = readState(g.WithContext(ctx))
 	if err != nil {
-		return nil, muster.Errorf(muster.Invalid, "the database cannot be loaded: %w", err)
+		return nil, model.Errorf(model.Invalid, "the database cannot be loaded: %w", err)
 	}
 	return state, nil
 }
@@ -132,10 +132,10 @@ func checkIntegrity(ctx context.Context, db *sql.DB) error {
 	for _, check := range []string{"PRAGMA integrity_check(1)", "SELECT coalesce((SELECT \"table\" FROM pragma_foreign_key_check LIMIT 1), 'ok')"} {
 		var result string
 		if err := db.QueryRowContext(ctx, check).Scan(&result); err != nil {
-			return muster.Errorf(muster.Invalid, "the database is damaged: %w", err)
+			return model.Errorf(model.Invalid, "the database is damaged: %w", err)
 		}
 		if result != "ok" {
-			return muster.Errorf(muster.Invalid, "the database is damaged: %s", strings.TrimSpace(result))
+			return model.Errorf(model.Invalid, "the database is damaged: %s", strings.TrimSpace(result))
 		}
 	}
 	return nil

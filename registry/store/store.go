@@ -13,7 +13,7 @@ import (
 	"gorm.io/driver/sqlite"
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // FileName is the name of the database in the data directory.
@@ -119,7 +119,7 @@ func (s *Store) open(ctx context.Context) error {
 func (s *Store) touch() error {
 	f, err := os.OpenFile(s.path(), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return muster.Errorf(muster.Invalid,
+		return model.Errorf(model.Invalid,
 			"the database cannot be made: %w; let this user write to its directory, or give another --data-dir", err)
 	}
 	return f.Close()

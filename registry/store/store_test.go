@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -26,7 +26,7 @@ func open(t testing.TB, o store.Options) *store.Store {
 	return s
 }
 
-func load(t testing.TB, s *store.Store) *muster.State {
+func load(t testing.TB, s *store.Store) *model.State {
 	t.Helper()
 	state, err := s.Load(t.Context())
 	if err != nil {
@@ -46,29 +46,29 @@ type journal struct {
 	last     map[string]int64
 }
 
-func newJournal(state *muster.State) *journal {
+func newJournal(state *model.State) *journal {
 	return &journal{epoch: state.Epoch, term: state.Term, revision: state.Head.Revision, last: map[string]int64{}}
 }
 
 // batch returns the next batch: a change for each of the objects.
-func (j *journal) batch(objects ...any) *muster.Batch {
-	b := &muster.Batch{Epoch: j.epoch, Term: j.term, From: j.revision, Tag: fmt.Sprintf("%016x", j.revision+0xabc0000)}
+func (j *journal) batch(objects ...any) *model.Batch {
+	b := &model.Batch{Epoch: j.epoch, Term: j.term, From: j.revision, Tag: fmt.Sprintf("%016x", j.revision+0xabc0000)}
 	for _, o := range objects {
 		j.revision++
-		c := &muster.Change{
+		c := &model.Change{
 			Revision: j.revision, Batch: b.Tag, Actor: "test", Reason: "because",
 			At: epochStart().Add(time.Duration(j.revision) * time.Second),
 		}
 		switch o := o.(type) {
-		case *muster.Node:
+		case *model.Node:
 			n := *o
 			n.Revision = j.revision
-			c.Kind, c.ObjectID, c.Status, c.Node = muster.KindNode, string(n.UID), string(n.Status), &n
+			c.Kind, c.ObjectID, c.Status, c.Node = model.KindNode, string(n.UID), string(n.Status), &n
 			b.Nodes = append(b.Nodes, &n)
-		case *muster.Instance:
+		case *model.Instance:
 			i := *o
 			i.Revision = j.revision
-			c.Kind, c.ObjectID, c.Status, c.Instance = muster.KindInstance, string(i.ID), string(i.Status), &i
+			c.Kind, c.ObjectID, c.Status, c.Instance = model.KindInstance, string(i.ID), string(i.Status), &i
 			b.Instances = append(b.Instances, &i)
 		}
 		c.PreviousRevision = j.last[c.ObjectID]
@@ -79,29 +79,29 @@ func (j *journal) batch(objects ...any) *muster.Batch {
 	return b
 }
 
-func aNode(n int) *muster.Node {
-	return &muster.Node{
-		UID: muster.NodeUID(fmt.Sprintf("%016x", n)), ID: muster.NodeID(fmt.Sprintf("node-%d", n)),
-		Hostname: fmt.Sprintf("node-%d.example.org", n), Addr: "10.0.0.1", Port: 8080, Role: muster.Compute,
-		CPUCount: 8, MemoryMB: 16384, Labels: muster.Map{"zone": "a", "rack": fmt.Sprint(n % 40)},
+func aNode(n int) *model.Node {
+	return &model.Node{
+		UID: model.NodeUID(fmt.Sprintf("%016x", n)), ID: model.NodeID(fmt.Sprintf("node-%d", n)),
+		Hostname: fmt.Sprintf("node-%d.example.org", n), Addr: "10.0.0.1", Port: 8080, Role: model.Compute,
+		CPUCount: 8, MemoryMB: 16384, Labels: model.Map{"zone": "a", "rack": fmt.Sprint(n % 40)},
 		Images: []string{"minimal", "debian-13"}, Version: "0.1.0", BootID: "3f0c9f6e-7d6c-4b6f-8a53-0f5f3f1f9b11",
-		Incarnation: 3, Status: muster.Healthy, Schedulable: true, Subnet: "10.213.7.0/24",
+		Incarnation: 3, Status: model.Healthy, Schedulable: true, Subnet: "10.213.7.0/24",
 		RegisteredAt: epochStart(), LastSeen: epochStart().Add(time.Hour),
 	}
 }
 
-func anInstance(n int, node *muster.Node) *muster.Instance {
-	return &muster.Instance{
-		ID: muster.InstanceIDOf(int64(n)), Name: fmt.Sprintf("web-%d", n), NodeUID: node.UID, Type: muster.Nano,
+func anInstance(n int, node *model.Node) *model.Instance {
+	return &model.Instance{
+		ID: model.InstanceIDOf(int64(n)), Name: fmt.Sprintf("web-%d", n), NodeUID: node.UID, Type: model.Nano,
 		CPULimit: 25, MemLimitMB: 128, BaseImage: "minimal", Command: []string{"/bin/sleep", "infinity"},
-		EnvNames: []string{"PASSWORD"}, Labels: muster.Map{"app": "web"}, Status: muster.Running,
-		Desired: muster.WantRunning, Generation: 1, Machine: fmt.Sprintf("abc123-i-%d-1", n), Addr: "10.213.7.9",
+		EnvNames: []string{"PASSWORD"}, Labels: model.Map{"app": "web"}, Status: model.Running,
+		Desired: model.WantRunning, Generation: 1, Machine: fmt.Sprintf("abc123-i-%d-1", n), Addr: "10.213.7.9",
 		PID: new(4711), CreatedAt: epochStart(), StartedAt: new(epochStart().Add(time.Second)), Reserved: true,
-		Env: muster.Map{"PASSWORD": "secret"},
+		Env: model.Map{"PASSWORD": "secret"},
 	}
 }
 
-func commit(t testing.TB, s *store.Store, b *muster.Batch) {
+func commit(t testing.TB, s *store.Store, b *model.Batch) {
 	t.Helper()
 	if err := s.Commit(t.Context(), b); err != nil {
 		t.Fatalf("commit of revision %d: %v", b.To, err)

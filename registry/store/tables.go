@@ -1,10 +1,10 @@
 package store
 
-import "github.com/muster-cloud/muster"
+import "github.com/muster-cloud/muster/model"
 
 // tables lists the tables of objects, with their rows in a state, a batch and a change. A table comes after those that
 // it refers to.
-func tables(s *muster.State, b *muster.Batch, c *muster.Change) []anyTable {
+func tables(s *model.State, b *model.Batch, c *model.Change) []anyTable {
 	return []anyTable{
 		newTable(&s.Nodes, b.Nodes, b.DeletedNodes, &c.Node, nodeInUTC),
 		newTable(&s.Instances, b.Instances, b.DeletedInstances, &c.Instance, instanceInUTC),
@@ -21,41 +21,41 @@ func tables(s *muster.State, b *muster.Batch, c *muster.Change) []anyTable {
 	}
 }
 
-func nodeInUTC(n *muster.Node) { utc(&n.RegisteredAt, &n.LastSeen, &n.StatusSince) }
+func nodeInUTC(n *model.Node) { utc(&n.RegisteredAt, &n.LastSeen, &n.StatusSince) }
 
-func instanceInUTC(i *muster.Instance) {
+func instanceInUTC(i *model.Instance) {
 	utc(&i.CreatedAt)
 	optionalUTC(&i.StartedAt, &i.EndedAt, &i.TerminatedAt, &i.QueueDeadline, &i.DrainUntil)
 }
 
-func serviceInUTC(s *muster.Service) {
+func serviceInUTC(s *model.Service) {
 	utc(&s.CreatedAt)
 	optionalUTC(&s.StartedAt, &s.EndedAt, &s.RemovedAt, &s.DrainUntil)
 }
 
-func conditionInUTC(c *muster.Condition) {
+func conditionInUTC(c *model.Condition) {
 	utc(&c.Since)
 	optionalUTC(&c.Until)
 }
 
-func imageInUTC(i *muster.Image) { utc(&i.ImportedAt) }
+func imageInUTC(i *model.Image) { utc(&i.ImportedAt) }
 
-func entryInUTC(e *muster.Entry) { utc(&e.RegisteredAt) }
+func entryInUTC(e *model.Entry) { utc(&e.RegisteredAt) }
 
-func keyInUTC(k *muster.AccessKey) {
+func keyInUTC(k *model.AccessKey) {
 	utc(&k.CreatedAt)
 	optionalUTC(&k.FormerUntil, &k.ExpiresAt, &k.RevokedAt, &k.LastUsedAt)
 }
 
-func tokenInUTC(t *muster.JoinToken) { utc(&t.CreatedAt, &t.ExpiresAt) }
+func tokenInUTC(t *model.JoinToken) { utc(&t.CreatedAt, &t.ExpiresAt) }
 
-func appInUTC(a *muster.App) { utc(&a.CreatedAt, &a.ProgressAt) }
+func appInUTC(a *model.App) { utc(&a.CreatedAt, &a.ProgressAt) }
 
-func releaseInUTC(r *muster.Release) { utc(&r.CreatedAt) }
+func releaseInUTC(r *model.Release) { utc(&r.CreatedAt) }
 
-func recordInUTC(r *muster.VolumeRecord) { optionalUTC(&r.AttemptedAt) }
+func recordInUTC(r *model.VolumeRecord) { optionalUTC(&r.AttemptedAt) }
 
-func jobInUTC(j *muster.VolumeJob) {
+func jobInUTC(j *model.VolumeJob) {
 	utc(&j.CreatedAt)
 	optionalUTC(&j.StartedAt, &j.EndedAt)
 }

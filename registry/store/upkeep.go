@@ -8,15 +8,15 @@ import (
 	"github.com/mattn/go-sqlite3"
 	"gorm.io/gorm"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // SaveLastSeen stores when nodes were last seen, with one statement. It causes no revision. Unknown nodes are ignored.
-func (s *Store) SaveLastSeen(ctx context.Context, seen map[muster.NodeUID]time.Time) error {
+func (s *Store) SaveLastSeen(ctx context.Context, seen map[model.NodeUID]time.Time) error {
 	if len(seen) == 0 {
 		return nil
 	}
-	texts := make(map[muster.NodeUID]string, len(seen))
+	texts := make(map[model.NodeUID]string, len(seen))
 	for uid, at := range seen {
 		texts[uid] = at.UTC().Format(sqlite3.SQLiteTimestampFormats[0])
 	}

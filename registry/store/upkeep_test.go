@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 )
 
@@ -15,7 +15,7 @@ func TestStore_SavesLastSeenOnly(t *testing.T) {
 	s := open(t, store.Options{Dir: t.TempDir()})
 	fill(t, s, 3, 3)
 	before := load(t, s)
-	seen := map[muster.NodeUID]time.Time{
+	seen := map[model.NodeUID]time.Time{
 		aNode(1).UID: epochStart().Add(time.Minute),
 		aNode(3).UID: epochStart().Add(time.Hour + time.Nanosecond).In(time.FixedZone("somewhere", 3600)),
 		aNode(9).UID: epochStart(), // is not there
@@ -48,7 +48,7 @@ func TestStore_ForgetsOldRequests(t *testing.T) {
 	j := newJournal(load(t, s))
 	b := j.batch(aNode(1))
 	for n := range 1200 { // more than one transaction takes
-		b.Requests = append(b.Requests, &muster.Request{
+		b.Requests = append(b.Requests, &model.Request{
 			Principal: fmt.Sprintf("p%d", n%2), RequestID: fmt.Sprint(n / 2), Hash: "h", ObjectID: "i-1",
 			At: epochStart().Add(time.Duration(n) * time.Millisecond),
 		})
@@ -57,11 +57,11 @@ func TestStore_ForgetsOldRequests(t *testing.T) {
 	if err := s.ForgetRequests(t.Context(), epochStart().Add(1197*time.Millisecond)); err != nil {
 		t.Fatal(err)
 	}
-	got := map[muster.Request]bool{}
+	got := map[model.Request]bool{}
 	for _, r := range load(t, s).Requests {
 		got[*r] = true
 	}
-	want := map[muster.Request]bool{*b.Requests[1197]: true, *b.Requests[1198]: true, *b.Requests[1199]: true}
+	want := map[model.Request]bool{*b.Requests[1197]: true, *b.Requests[1198]: true, *b.Requests[1199]: true}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +loaded:\n%s", diff)
 	}

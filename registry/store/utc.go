@@ -3,7 +3,7 @@ package store
 import (
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // All times are stored in UTC: as texts of one zone they sort correctly, and Load returns exactly what was written.
@@ -34,6 +34,6 @@ func optionalUTC(times ...**time.Time) {
 	}
 }
 
-func requestInUTC(r *muster.Request) { utc(&r.At) }
+func requestInUTC(r *model.Request) { utc(&r.At) }
 
-func auditInUTC(e *muster.AuditEntry) { utc(&e.At) }
+func auditInUTC(e *model.AuditEntry) { utc(&e.At) }

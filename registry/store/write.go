@@ -8,7 +8,7 @@ import (
 	"gorm.io/gorm/clause"
 	"gorm.io/gorm/schema"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // maxRows limits the rows of one INSERT: 128 instances have 3,840 variables, and SQLite permits 32,766.
@@ -22,8 +22,8 @@ type sequence struct {
 func (sequence) TableName() string { return "sequences" }
 
 // encode returns copies of the batch's changes in the form that is stored.
-func encode(b *muster.Batch) ([]*muster.Change, error) {
-	changes := make([]*muster.Change, len(b.Changes))
+func encode(b *model.Batch) ([]*model.Change, error) {
+	changes := make([]*model.Change, len(b.Changes))
 	for i, c := range b.Changes {
 		row := *c
 		row.At = row.At.UTC()
@@ -31,7 +31,7 @@ func encode(b *muster.Batch) ([]*muster.Change, error) {
 			row.Batch = b.Tag
 		}
 		if row.Object == "" {
-			for _, t := range tables(&muster.State{}, b, &row) {
+			for _, t := range tables(&model.State{}, b, &row) {
 				t.logInUTC()
 			}
 			if err := row.Encode(); err != nil {
@@ -46,8 +46,8 @@ func encode(b *muster.Batch) ([]*muster.Change, error) {
 // writeBatch writes the rows of a batch. An object is written after those that it refers to, and deleted before them.
 // It stops at the first error: on a full disk, SQLite ends the transaction and would commit each later statement
 // by itself.
-func writeBatch(tx *gorm.DB, b *muster.Batch, changes []*muster.Change) error {
-	all := tables(&muster.State{}, b, &muster.Change{})
+func writeBatch(tx *gorm.DB, b *model.Batch, changes []*model.Change) error {
+	all := tables(&model.State{}, b, &model.Change{})
 	for _, t := range all {
 		if err := t.write(tx); err != nil {
 			return err

@@ -4,19 +4,19 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Check returns the position of a cursor if a subscription can resume from it without a gap. Otherwise it returns
 // COMPACTED with the oldest cursor in the details: the cursor is of another epoch or history, above the head or below
 // the floor.
-func (h *Hub) Check(ctx context.Context, c muster.Cursor) (muster.Position, error) {
+func (h *Hub) Check(ctx context.Context, c model.Cursor) (model.Position, error) {
 	s := h.snapshot()
 	switch {
 	case c.Epoch != s.epoch:
-		return muster.Position{}, s.compacted("the cursor belongs to another history of the database")
+		return model.Position{}, s.compacted("the cursor belongs to another history of the database")
 	case c.Revision < s.floor.Revision:
-		return muster.Position{}, s.compacted("revision %d is older than the log, which begins after %d",
+		return model.Position{}, s.compacted("revision %d is older than the log, which begins after %d",
 			c.Revision, s.floor.Revision)
 	case c.Position == s.head, c.Position == s.floor, c.Revision == 0:
 		return c.Position, nil
@@ -24,35 +24,35 @@ func (h *Hub) Check(ctx context.Context, c muster.Cursor) (muster.Position, erro
 	at, found, err := h.positionAt(ctx, s.history, c.Revision)
 	switch {
 	case err != nil:
-		return muster.Position{}, err
+		return model.Position{}, err
 	case !found:
-		return muster.Position{}, s.compacted("revision %d is not in the log, which ends at %d",
+		return model.Position{}, s.compacted("revision %d is not in the log, which ends at %d",
 			c.Revision, s.head.Revision)
 	case at != c.Position:
-		return muster.Position{}, s.compacted("revision %d was written by another history of the database", c.Revision)
+		return model.Position{}, s.compacted("revision %d was written by another history of the database", c.Revision)
 	}
 	return at, nil
 }
 
 // positionAt returns the position of a revision from the ring or the log. A revision above the head may be committed
 // and not yet published.
-func (h *Hub) positionAt(ctx context.Context, history uint64, revision int64) (muster.Position, bool, error) {
+func (h *Hub) positionAt(ctx context.Context, history uint64, revision int64) (model.Position, bool, error) {
 	if got, ok := h.copyRing(nil, history, revision-1, revision); ok {
-		return muster.Position{Revision: revision, Tag: got[0].Batch}, true, nil
+		return model.Position{Revision: revision, Tag: got[0].Batch}, true, nil
 	}
 	h.logReads.Add(1)
 	at, found, err := h.log.PositionAt(ctx, revision)
 	if err != nil {
-		return muster.Position{}, false, unreadable(revision, err)
+		return model.Position{}, false, unreadable(revision, err)
 	}
 	return at, found, nil
 }
 
 func (s state) compacted(format string, args ...any) error {
-	return &muster.Error{
-		Code:    muster.Compacted,
+	return &model.Error{
+		Code:    model.Compacted,
 		Message: fmt.Sprintf(format, args...) + ": list again and watch from the cursor of SYNCED",
-		Details: map[string]any{"oldest": muster.Cursor{Epoch: s.epoch, Position: s.floor}.String()},
+		Details: map[string]any{"oldest": model.Cursor{Epoch: s.epoch, Position: s.floor}.String()},
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // ErrBehind is returned by Next when changes must be read from the log: call Load, then Next again.
@@ -14,22 +14,22 @@ var ErrBehind = errors.New("changes must be loaded from the log first")
 // Item is the next item of a follower. Call Event only if an event is needed; payloads that are shared between
 // subscriptions need none.
 type Item struct {
-	Type     muster.EventType // empty: nothing is due
-	Change   *muster.Change   // nil on SYNCED and PROGRESS
+	Type     model.EventType // empty: nothing is due
+	Change   *model.Change   // nil on SYNCED and PROGRESS
 	Left     bool
-	Position muster.Position // position after the item; for PRESENT, the position of the snapshot
-	Source   Source          // only for CHANGE
+	Position model.Position // position after the item; for PRESENT, the position of the snapshot
+	Source   Source         // only for CHANGE
 	Epoch    string
 }
 
 // Event returns the event of the item. SYNCED and PROGRESS get the time now.
-func (i Item) Event(now time.Time) *muster.Event {
-	e := &muster.Event{Change: i.Change, Type: i.Type, Left: i.Left}
-	if i.Type != muster.EventPresent {
-		e.Resume = &muster.Cursor{Epoch: i.Epoch, Position: i.Position}
+func (i Item) Event(now time.Time) *model.Event {
+	e := &model.Event{Change: i.Change, Type: i.Type, Left: i.Left}
+	if i.Type != model.EventPresent {
+		e.Resume = &model.Cursor{Epoch: i.Epoch, Position: i.Position}
 	}
 	if e.Change == nil {
-		e.Change = &muster.Change{Revision: i.Position.Revision, Epoch: i.Epoch, Batch: i.Position.Tag, At: now.UTC()}
+		e.Change = &model.Change{Revision: i.Position.Revision, Epoch: i.Epoch, Batch: i.Position.Tag, At: now.UTC()}
 	}
 	return e
 }
@@ -47,10 +47,10 @@ const (
 type Follower struct {
 	scan    *Scan
 	history uint64
-	pos     muster.Position
-	target  muster.Position // position at which SYNCED is due
+	pos     model.Position
+	target  model.Position // position at which SYNCED is due
 	phase   phase
-	present func() (*muster.Change, bool)
+	present func() (*model.Change, bool)
 	last    time.Time // time of the last item
 }
 
@@ -86,7 +86,7 @@ func (f *Follower) Next(now time.Time) (Item, error) {
 	if f.phase == presenting {
 		if c, ok := f.present(); ok {
 			f.last = now
-			return Item{Type: muster.EventPresent, Change: c, Position: f.pos, Epoch: at.epoch}, nil
+			return Item{Type: model.EventPresent, Change: c, Position: f.pos, Epoch: at.epoch}, nil
 		}
 		f.present, f.phase = nil, replaying
 	}
@@ -105,18 +105,18 @@ func (f *Follower) Next(now time.Time) (Item, error) {
 	f.pos = upTo
 	if found.change != nil {
 		f.last = now
-		return Item{Type: muster.EventChange, Change: found.change, Left: found.left, Position: upTo, Source: source, Epoch: at.epoch}, nil
+		return Item{Type: model.EventChange, Change: found.change, Left: found.left, Position: upTo, Source: source, Epoch: at.epoch}, nil
 	}
 	if now.Sub(f.last) >= f.scan.hub.options.Progress {
 		f.last = now
-		return Item{Type: muster.EventProgress, Position: f.pos, Epoch: at.epoch}, nil
+		return Item{Type: model.EventProgress, Position: f.pos, Epoch: at.epoch}, nil
 	}
 	return Item{}, nil
 }
 
 func (f *Follower) synced(at state, now time.Time) Item {
 	f.phase, f.last = live, now
-	return Item{Type: muster.EventSynced, Position: f.pos, Epoch: at.epoch}
+	return Item{Type: model.EventSynced, Position: f.pos, Epoch: at.epoch}
 }
 
 // Load reads the changes that Next needs after ErrBehind. It waits for the log. Don't call Next at the same time.
@@ -128,7 +128,7 @@ func (f *Follower) Load(ctx context.Context) error {
 // Due returns when PROGRESS is due if no other item comes before.
 func (f *Follower) Due() time.Time { return f.last.Add(f.scan.hub.options.Progress) }
 
-func later(a, b muster.Position) muster.Position {
+func later(a, b model.Position) model.Position {
 	if a.Revision > b.Revision {
 		return a
 	}

@@ -11,21 +11,21 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // odd lets the changes of n1 and n3 through, and says of n3 that it left.
-func odd(c *muster.Change) (deliver, left bool) {
+func odd(c *model.Change) (deliver, left bool) {
 	return c.ObjectID == "n1" || c.ObjectID == "n3", c.ObjectID == "n3"
 }
 
 func TestFollower_BeginsWhereItWasAsked(t *testing.T) {
-	snapshot := func() (muster.Position, func() (*muster.Change, bool)) {
-		left := []*muster.Change{{ObjectID: "n1"}, {ObjectID: "n2"}}
-		return cursorAt(4).Position, func() (*muster.Change, bool) {
+	snapshot := func() (model.Position, func() (*model.Change, bool)) {
+		left := []*model.Change{{ObjectID: "n1"}, {ObjectID: "n2"}}
+		return cursorAt(4).Position, func() (*model.Change, bool) {
 			if len(left) == 0 {
 				return nil, false
 			}
@@ -106,7 +106,7 @@ func TestScan_WorksOutEachChangeOnceForAll(t *testing.T) {
 	h := newHub(m, watch.Options{})
 	h.Publish(m.write(t, 50))
 	asked := 0
-	scan := h.Scan(watch.Spec{Match: func(*muster.Change) (bool, bool) { asked++; return true, false }})
+	scan := h.Scan(watch.Spec{Match: func(*model.Change) (bool, bool) { asked++; return true, false }})
 	var followers []*watch.Follower
 	for i := range int64(40) {
 		f, err := scan.Follow(t.Context(), watch.Request{Since: cursorAt(50 - i)})
@@ -129,20 +129,20 @@ func TestScan_WorksOutEachChangeOnceForAll(t *testing.T) {
 func TestFollower_Compacted(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
-		cursor func() *muster.Cursor
+		cursor func() *model.Cursor
 		after  func(*watch.Hub, *memory) // nil: already at the begin
 	}{
-		{"another epoch", func() *muster.Cursor { c := cursorAt(5); c.Epoch = "00000000000000bb"; return c }, nil},
-		{"below the floor", func() *muster.Cursor { return cursorAt(2) }, nil},
-		{"above the head", func() *muster.Cursor { return cursorAt(21) }, nil},
-		{"another batch wrote it, in the ring", func() *muster.Cursor { c := cursorAt(19); c.Tag = cursorAt(5).Tag; return c }, nil},
-		{"another batch wrote it, in the log", func() *muster.Cursor { c := cursorAt(6); c.Tag = cursorAt(5).Tag; return c }, nil},
-		{"compacted while it was away", func() *muster.Cursor { return cursorAt(5) }, func(h *watch.Hub, m *memory) { h.SetFloor(m.compact(9)) }},
-		{"the database was restored", func() *muster.Cursor { return cursorAt(5) }, func(h *watch.Hub, _ *memory) {
-			h.Reset("00000000000000cc", cursorAt(30).Position, muster.Position{})
+		{"another epoch", func() *model.Cursor { c := cursorAt(5); c.Epoch = "00000000000000bb"; return c }, nil},
+		{"below the floor", func() *model.Cursor { return cursorAt(2) }, nil},
+		{"above the head", func() *model.Cursor { return cursorAt(21) }, nil},
+		{"another batch wrote it, in the ring", func() *model.Cursor { c := cursorAt(19); c.Tag = cursorAt(5).Tag; return c }, nil},
+		{"another batch wrote it, in the log", func() *model.Cursor { c := cursorAt(6); c.Tag = cursorAt(5).Tag; return c }, nil},
+		{"compacted while it was away", func() *model.Cursor { return cursorAt(5) }, func(h *watch.Hub, m *memory) { h.SetFloor(m.compact(9)) }},
+		{"the database was restored", func() *model.Cursor { return cursorAt(5) }, func(h *watch.Hub, _ *memory) {
+			h.Reset("00000000000000cc", cursorAt(30).Position, model.Position{})
 		}},
-		{"the database went back", func() *muster.Cursor { return cursorAt(5) }, func(h *watch.Hub, _ *memory) {
-			h.Reset(epoch, cursorAt(10).Position, muster.Position{})
+		{"the database went back", func() *model.Cursor { return cursorAt(5) }, func(h *watch.Hub, _ *memory) {
+			h.Reset(epoch, cursorAt(10).Position, model.Position{})
 		}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -158,8 +158,8 @@ func TestFollower_Compacted(t *testing.T) {
 				tc.after(h, m)
 				_, err = f.Next(time.Now())
 			}
-			e, ok := errors.AsType[*muster.Error](err)
-			if !ok || e.Code != muster.Compacted {
+			e, ok := errors.AsType[*model.Error](err)
+			if !ok || e.Code != model.Compacted {
 				t.Fatalf("got %v", err)
 			}
 			if e.Details["oldest"] != h.Oldest().String() || !strings.Contains(e.Message, "list again") {
@@ -175,15 +175,15 @@ func TestFollower_TheLogIsCompactedWhileItIsRead(t *testing.T) {
 	for _, tc := range []struct {
 		name         string
 		since, floor int64
-		code         muster.Code
+		code         model.Code
 	}{
 		{"above the new floor, in the first block", 15, 10, ""},
 		{"at the new floor, in the first block", 10, 10, ""},
-		{"below the new floor, in the first block", 9, 10, muster.Compacted},
-		{"from the begin, in the first block", 0, 10, muster.Compacted},
+		{"below the new floor, in the first block", 9, 10, model.Compacted},
+		{"from the begin, in the first block", 0, 10, model.Compacted},
 		{"above the new floor, in a later block", 275, 270, ""},
-		{"below the new floor, in a later block", 265, 270, muster.Compacted},
-		{"below the new floor, in a block that is gone", 15, 270, muster.Compacted},
+		{"below the new floor, in a later block", 265, 270, model.Compacted},
+		{"below the new floor, in a block that is gone", 15, 270, model.Compacted},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			m := &memory{}
@@ -220,7 +220,7 @@ func TestFollower_TheLogIsCompactedWhileItIsRead(t *testing.T) {
 
 func wantCompacted(t *testing.T, err error) {
 	t.Helper()
-	if muster.CodeOf(err) != muster.Compacted {
+	if model.CodeOf(err) != model.Compacted {
 		t.Errorf("got %v", err)
 	}
 }
@@ -251,7 +251,7 @@ func TestHub_Reset_GoesOnInTheSameHistory(t *testing.T) {
 	}
 	drain(t, f)
 	missed := m.write(t, 3)
-	h.Reset(epoch, cursorAt(8).Position, muster.Position{})
+	h.Reset(epoch, cursorAt(8).Position, model.Position{})
 	h.Publish(missed) // once more: ignored
 	h.Publish(m.write(t, 1))
 	if got := short(drain(t, f)); got != " 6 7 8 9" {
@@ -305,7 +305,7 @@ func TestFollower_LogCannotBeRead(t *testing.T) {
 	if _, err := f.Next(time.Now()); !errors.Is(err, watch.ErrBehind) {
 		t.Fatalf("got %v", err)
 	}
-	if err := f.Load(t.Context()); muster.CodeOf(err) != muster.Unavailable || !errors.Is(err, errDisk) {
+	if err := f.Load(t.Context()); model.CodeOf(err) != model.Unavailable || !errors.Is(err, errDisk) {
 		t.Fatalf("got %v", err)
 	}
 	m.fails = false
@@ -324,17 +324,17 @@ func TestHub_After(t *testing.T) {
 		after, first int64
 		limit, count int
 		source       watch.Source
-		code         muster.Code
+		code         model.Code
 	}{
 		{"from the ring", 7, 8, 100, 3, watch.FromRing, ""},
 		{"from the log", 3, 4, 5, 5, watch.FromLog, ""},
 		{"across both", 5, 6, 100, 5, watch.FromLog, ""},
 		{"at the head", 10, 0, 100, 0, watch.FromRing, ""},
-		{"below the floor", 1, 0, 100, 0, "", muster.Compacted},
+		{"below the floor", 1, 0, 100, 0, "", model.Compacted},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			got, source, err := h.After(t.Context(), tc.after, tc.limit)
-			if muster.CodeOf(err) != tc.code || source != tc.source || len(got) != tc.count {
+			if model.CodeOf(err) != tc.code || source != tc.source || len(got) != tc.count {
 				t.Fatalf("%d changes from %q, %v", len(got), source, err)
 			}
 			if tc.count > 0 && got[0].Revision != tc.first {
@@ -383,19 +383,19 @@ func TestHub_Serve_SaysProgressWhenQuiet(t *testing.T) {
 			t.Fatal(err)
 		}
 		begin := time.Now()
-		next := func(kind muster.EventType, revision int64, after time.Duration) {
+		next := func(kind model.EventType, revision int64, after time.Duration) {
 			t.Helper()
 			e := <-events
 			if e.Type != kind || e.Revision != revision || *e.Resume != *cursorAt(revision) || time.Since(begin) != after {
 				t.Fatalf("got %s at %d after %s, %+v", e.Type, e.Revision, time.Since(begin), e.Resume)
 			}
 		}
-		next(muster.EventSynced, 7, 0)
-		next(muster.EventProgress, 7, time.Minute)
+		next(model.EventSynced, 7, 0)
+		next(model.EventProgress, 7, time.Minute)
 		time.Sleep(30 * time.Second) // of the bubble's own time
 		h.Publish(m.write(t, 2))     // 8 is n3, 9 is not let through
-		next(muster.EventChange, 8, 90*time.Second)
-		next(muster.EventProgress, 9, 150*time.Second)
+		next(model.EventChange, 8, 90*time.Second)
+		next(model.EventProgress, 9, 150*time.Second)
 		cancel()
 		if _, open := <-events; open {
 			t.Error("the channel is open after the end")
@@ -416,8 +416,8 @@ func TestHub_Serve_HandsOverToAStream(t *testing.T) {
 	if spec, ok := s.Spec(); !ok || spec.Match == nil {
 		t.Fatal("the spec was not handed over")
 	}
-	s.Feed(&muster.Event{Type: muster.EventSynced})
-	if e := <-events; e.Type != muster.EventSynced {
+	s.Feed(&model.Event{Type: model.EventSynced})
+	if e := <-events; e.Type != model.EventSynced {
 		t.Errorf("got %v", e)
 	}
 	if _, err := h.Serve(watch.WithStream(t.Context(), s), watch.Spec{Match: odd}, watch.Request{}); err == nil {

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Log is the durable change log. Package registry/store implements it.
@@ -14,9 +14,9 @@ type Log interface {
 	// ChangesAfter returns up to limit changes after a revision, in ascending order. Their objects need not be decoded.
 	// COMPACTED: the revision is below the log's floor. SetFloor must be called before changes are deleted from the
 	// log.
-	ChangesAfter(ctx context.Context, after int64, limit int) ([]*muster.Change, error)
+	ChangesAfter(ctx context.Context, after int64, limit int) ([]*model.Change, error)
 	// PositionAt returns the position of a revision, and whether the log has it.
-	PositionAt(ctx context.Context, revision int64) (muster.Position, bool, error)
+	PositionAt(ctx context.Context, revision int64) (model.Position, bool, error)
 }
 
 // Options contains the settings of a Hub. The zero value works.
@@ -62,8 +62,8 @@ type Hub struct {
 type state struct {
 	epoch   string
 	history uint64 // incremented when the previous history becomes invalid
-	head    muster.Position
-	floor   muster.Position
+	head    model.Position
+	floor   model.Position
 	oldest  int64 // first revision in the ring; above head when the ring is empty
 }
 
@@ -83,7 +83,7 @@ func New(log Log, options Options) *Hub {
 // Reset sets the position of the history, at the start and after the state was loaded again. If the epoch is the same
 // and the head not lower, the history continues: followers read missed changes from the log. Otherwise it is a new
 // history, and followers end with COMPACTED.
-func (h *Hub) Reset(epoch string, head, floor muster.Position) {
+func (h *Hub) Reset(epoch string, head, floor model.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	old := h.state
@@ -105,7 +105,7 @@ func (h *Hub) Reset(epoch string, head, floor muster.Position) {
 // Publish announces durable changes, in order and with decoded objects. The changes are shared afterwards and must not
 // be modified. Changes that were already published are ignored. After a gap, followers read the missing changes from
 // the log.
-func (h *Hub) Publish(changes []*muster.Change) {
+func (h *Hub) Publish(changes []*model.Change) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	before := h.state.head
@@ -119,7 +119,7 @@ func (h *Hub) Publish(changes []*muster.Change) {
 			h.state.oldest = c.Revision
 		}
 		h.ring.put(c)
-		h.state.head = muster.Position{Revision: c.Revision, Tag: c.Batch}
+		h.state.head = model.Position{Revision: c.Revision, Tag: c.Batch}
 		h.state.oldest = max(h.state.oldest, c.Revision-int64(len(h.ring))+1)
 		h.published.Add(1)
 	}
@@ -136,19 +136,19 @@ func (h *Hub) wake() {
 
 // SetFloor records the floor to which the log is about to be compacted: the oldest position from which a subscription
 // can resume. Within a history it never decreases.
-func (h *Hub) SetFloor(floor muster.Position) {
+func (h *Hub) SetFloor(floor model.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.state.floor = later(h.state.floor, floor)
 }
 
 // Head returns the newest published position.
-func (h *Hub) Head() muster.Position { return h.snapshot().head }
+func (h *Hub) Head() model.Position { return h.snapshot().head }
 
 // Oldest returns the oldest cursor from which a subscription can resume.
-func (h *Hub) Oldest() muster.Cursor {
+func (h *Hub) Oldest() model.Cursor {
 	s := h.snapshot()
-	return muster.Cursor{Epoch: s.epoch, Position: s.floor}
+	return model.Cursor{Epoch: s.epoch, Position: s.floor}
 }
 
 // Changed returns a channel that is closed at the next Publish or Reset. Request it before reading the state, so that

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -28,7 +28,7 @@ const (
 // After returns up to limit changes (at most 1,000) after a revision, from the ring if it has them, otherwise from the
 // log. It returns none when the revision is the head. COMPACTED: the revision is below the floor; UNAVAILABLE: the log
 // cannot be read.
-func (h *Hub) After(ctx context.Context, after int64, limit int) ([]*muster.Change, Source, error) {
+func (h *Hub) After(ctx context.Context, after int64, limit int) ([]*model.Change, Source, error) {
 	limit = max(1, min(limit, maxRead))
 	s := h.snapshot()
 	if after < s.floor.Revision {
@@ -38,7 +38,7 @@ func (h *Hub) After(ctx context.Context, after int64, limit int) ([]*muster.Chan
 	if upTo <= after {
 		return nil, FromRing, nil
 	}
-	if changes, ok := h.copyRing(make([]*muster.Change, 0, upTo-after), s.history, after, upTo); ok {
+	if changes, ok := h.copyRing(make([]*model.Change, 0, upTo-after), s.history, after, upTo); ok {
 		return changes, FromRing, nil
 	}
 	changes, err := h.readLog(ctx, s, after, int(upTo-after))
@@ -47,11 +47,11 @@ func (h *Hub) After(ctx context.Context, after int64, limit int) ([]*muster.Chan
 
 // readLog reads `count` changes after a revision and checks that none is missing. COMPACTED: the floor has risen above
 // the revision in the meantime.
-func (h *Hub) readLog(ctx context.Context, s state, after int64, count int) ([]*muster.Change, error) {
+func (h *Hub) readLog(ctx context.Context, s state, after int64, count int) ([]*model.Change, error) {
 	h.logReads.Add(1)
 	changes, err := h.log.ChangesAfter(ctx, after, count)
 	switch {
-	case muster.CodeOf(err) == muster.Compacted:
+	case model.CodeOf(err) == model.Compacted:
 		return nil, err
 	case err != nil:
 		return nil, unreadable(after, err)
@@ -62,7 +62,7 @@ func (h *Hub) readLog(ctx context.Context, s state, after int64, count int) ([]*
 			if after < now.floor.Revision {
 				return nil, now.compacted("revision %d has just been compacted", after)
 			}
-			return nil, muster.Errorf(muster.Internal,
+			return nil, model.Errorf(model.Internal,
 				"the change log has revision %d in place of %d", c.Revision, after+1+int64(i))
 		}
 		c.Epoch = s.epoch
@@ -79,7 +79,7 @@ func (h *Hub) readLog(ctx context.Context, s state, after int64, count int) ([]*
 }
 
 func unreadable(after int64, err error) error {
-	return muster.Errorf(muster.Unavailable,
+	return model.Errorf(model.Unavailable,
 		"the change log after revision %d cannot be read now; watch again from your last cursor: %w", after, err)
 }
 
@@ -98,7 +98,7 @@ type blocks struct {
 type block struct {
 	history uint64
 	index   int64
-	changes []*muster.Change
+	changes []*model.Change
 }
 
 type loading struct {
@@ -119,13 +119,13 @@ func (b *blocks) clear() {
 }
 
 // after returns the changes of one block after a revision, or none when the block must be loaded.
-func (b *blocks) after(history uint64, revision int64) []*muster.Change {
+func (b *blocks) after(history uint64, revision int64) []*model.Change {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.afterLocked(history, revision)
 }
 
-func (b *blocks) afterLocked(history uint64, revision int64) []*muster.Change {
+func (b *blocks) afterLocked(history uint64, revision int64) []*model.Change {
 	index := blockIndex(revision + 1)
 	for i, k := range b.recent {
 		if k.index != index || k.history != history {
@@ -213,7 +213,7 @@ func (h *Hub) readBlock(ctx context.Context, index int64) (*block, error) {
 				index*blockSize, s.floor.Revision)
 		}
 		changes, err := h.readLog(ctx, s, first, int(limit))
-		if muster.CodeOf(err) == muster.Compacted && h.snapshot().floor.Revision > s.floor.Revision {
+		if model.CodeOf(err) == model.Compacted && h.snapshot().floor.Revision > s.floor.Revision {
 			continue // the floor was raised: read again from there
 		}
 		return &block{history: s.history, index: index, changes: changes}, err

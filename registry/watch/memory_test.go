@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -17,7 +17,7 @@ const epoch = "00000000000000aa"
 // memory is a log in memory that can be compacted and made to fail.
 type memory struct {
 	mu    sync.Mutex
-	rows  []muster.Change // revisions 1, 2, …
+	rows  []model.Change // revisions 1, 2, …
 	floor int64
 	fails bool
 	hold  chan struct{} // not nil: reads wait for it
@@ -30,7 +30,7 @@ type memory struct {
 var errDisk = errors.New("the disk is gone")
 
 // ChangesAfter is as the store's: after 0, it has what compaction kept.
-func (m *memory) ChangesAfter(ctx context.Context, after int64, limit int) ([]*muster.Change, error) {
+func (m *memory) ChangesAfter(ctx context.Context, after int64, limit int) ([]*model.Change, error) {
 	m.enter()
 	defer m.exit()
 	if m.begin != nil {
@@ -49,9 +49,9 @@ func (m *memory) ChangesAfter(ctx context.Context, after int64, limit int) ([]*m
 		return nil, errDisk
 	}
 	if after != 0 && after < m.floor {
-		return nil, muster.Errorf(muster.Compacted, "the changes after %d are no longer all there", after)
+		return nil, model.Errorf(model.Compacted, "the changes after %d are no longer all there", after)
 	}
-	var found []*muster.Change
+	var found []*model.Change
 	for _, row := range m.rows {
 		if row.Revision > max(after, m.floor) && len(found) < limit {
 			row.Node, row.Epoch = nil, ""
@@ -75,32 +75,32 @@ func (m *memory) exit() {
 	m.now--
 }
 
-func (m *memory) PositionAt(_ context.Context, revision int64) (muster.Position, bool, error) {
+func (m *memory) PositionAt(_ context.Context, revision int64) (model.Position, bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.fails {
-		return muster.Position{}, false, errDisk
+		return model.Position{}, false, errDisk
 	}
 	if revision <= m.floor || revision > int64(len(m.rows)) {
-		return muster.Position{}, false, nil
+		return model.Position{}, false, nil
 	}
 	row := m.rows[revision-1]
-	return muster.Position{Revision: row.Revision, Tag: row.Batch}, true, nil
+	return model.Position{Revision: row.Revision, Tag: row.Batch}, true, nil
 }
 
 // write appends count changes of nodes n0 to n4 in turn, durable and not announced.
-func (m *memory) write(t testing.TB, count int) []*muster.Change {
+func (m *memory) write(t testing.TB, count int) []*model.Change {
 	t.Helper()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var written []*muster.Change
+	var written []*model.Change
 	for range count {
 		revision := int64(len(m.rows) + 1)
-		c := muster.Change{
+		c := model.Change{
 			Revision: revision, Epoch: epoch, Batch: fmt.Sprintf("%016x", revision), At: time.Unix(revision, 0).UTC(),
-			Kind: muster.KindNode, ObjectID: fmt.Sprintf("n%d", revision%5), Status: string(muster.Healthy),
+			Kind: model.KindNode, ObjectID: fmt.Sprintf("n%d", revision%5), Status: string(model.Healthy),
 		}
-		c.Node = &muster.Node{ID: muster.NodeID(c.ObjectID), Revision: revision}
+		c.Node = &model.Node{ID: model.NodeID(c.ObjectID), Revision: revision}
 		if err := c.Encode(); err != nil {
 			t.Fatal(err)
 		}
@@ -111,19 +111,19 @@ func (m *memory) write(t testing.TB, count int) []*muster.Change {
 }
 
 // compact drops what is at or below a revision and returns its position.
-func (m *memory) compact(revision int64) muster.Position {
+func (m *memory) compact(revision int64) model.Position {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.floor = revision
-	return muster.Position{Revision: revision, Tag: m.rows[revision-1].Batch}
+	return model.Position{Revision: revision, Tag: m.rows[revision-1].Batch}
 }
 
-func all(*muster.Change) (bool, bool) { return true, false }
+func all(*model.Change) (bool, bool) { return true, false }
 
 // newHub makes a hub at the beginning of an empty history.
 func newHub(m *memory, o watch.Options) *watch.Hub {
 	h := watch.New(m, o)
-	h.Reset(epoch, muster.Position{}, muster.Position{})
+	h.Reset(epoch, model.Position{}, model.Position{})
 	return h
 }
 
@@ -154,13 +154,13 @@ func short(items []watch.Item) string {
 	text := ""
 	for _, i := range items {
 		switch i.Type {
-		case muster.EventPresent:
+		case model.EventPresent:
 			text += " P" + i.Change.ObjectID
-		case muster.EventSynced:
+		case model.EventSynced:
 			text += fmt.Sprintf(" S%d", i.Position.Revision)
-		case muster.EventProgress:
+		case model.EventProgress:
 			text += fmt.Sprintf(" ~%d", i.Position.Revision)
-		case muster.EventChange:
+		case model.EventChange:
 			text += fmt.Sprintf(" %d", i.Change.Revision)
 			if i.Left {
 				text += "!"
@@ -170,8 +170,8 @@ func short(items []watch.Item) string {
 	return text
 }
 
-func cursorAt(revision int64) *muster.Cursor {
-	c := muster.Cursor{Epoch: epoch, Position: muster.Position{Revision: revision}}
+func cursorAt(revision int64) *model.Cursor {
+	c := model.Cursor{Epoch: epoch, Position: model.Position{Revision: revision}}
 	if revision > 0 {
 		c.Tag = fmt.Sprintf("%016x", revision)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -35,7 +35,7 @@ func TestFollower_NoGapNoDuplicate(t *testing.T) {
 				if err != nil {
 					r.Fatal(err)
 				}
-				if item.Type == muster.EventChange {
+				if item.Type == model.EventChange {
 					got = append(got, item.Change.Revision)
 				}
 				if item.Type != "" {
@@ -53,7 +53,7 @@ func TestFollower_NoGapNoDuplicate(t *testing.T) {
 				}
 			},
 			"reload": func(*rapid.T) {
-				h.Reset(epoch, cursorAt(int64(len(m.rows))).Position, muster.Position{Revision: m.floor, Tag: cursorAt(m.floor).Tag})
+				h.Reset(epoch, cursorAt(int64(len(m.rows))).Position, model.Position{Revision: m.floor, Tag: cursorAt(m.floor).Tag})
 			},
 			"compact": func(*rapid.T) {
 				if last.Revision > 0 {
@@ -61,7 +61,7 @@ func TestFollower_NoGapNoDuplicate(t *testing.T) {
 				}
 			},
 		})
-		h.Reset(epoch, cursorAt(int64(len(m.rows))).Position, muster.Position{Revision: m.floor, Tag: cursorAt(m.floor).Tag})
+		h.Reset(epoch, cursorAt(int64(len(m.rows))).Position, model.Position{Revision: m.floor, Tag: cursorAt(m.floor).Tag})
 		take(2*len(m.rows) + 10)
 		i := 0
 		for _, row := range m.rows {
@@ -91,8 +91,8 @@ func TestHub_ManyAtOnce(t *testing.T) {
 		wait.Go(func() {
 			next := int64(1)
 			done := errors.New("done")
-			err := h.Follow(t.Context(), watch.Spec{Match: all}, watch.Request{Since: cursorAt(0)}, func(e *muster.Event) error {
-				if e.Type != muster.EventChange {
+			err := h.Follow(t.Context(), watch.Spec{Match: all}, watch.Request{Since: cursorAt(0)}, func(e *model.Event) error {
+				if e.Type != model.EventChange {
 					return nil
 				}
 				if e.Revision != next {
@@ -121,7 +121,7 @@ func TestHub_ManyAtOnce(t *testing.T) {
 					<-changed
 				}
 				for _, item := range items {
-					if item.Type == muster.EventChange {
+					if item.Type == model.EventChange {
 						seen++
 					}
 				}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Scan evaluates a Spec for all followers that share it, when one of them asks for changes. It caches the matches among
@@ -16,15 +16,15 @@ type Scan struct {
 	mu       sync.Mutex
 	history  uint64
 	from     int64 // revisions in (from, to] have been evaluated
-	to       muster.Position
+	to       model.Position
 	hits     []hit // in ascending order
-	buffer   []*muster.Change
+	buffer   []*model.Change
 	complete int64 // hits has all matches after this revision, also if the ring has lost other changes
 	news     bool  // followers may have something to do that Advance has not reported
 }
 
 type hit struct {
-	change *muster.Change
+	change *model.Change
 	left   bool
 }
 
@@ -51,13 +51,13 @@ func (s *Scan) Advance() bool {
 }
 
 // restart empties the cache, and continues after a position.
-func (s *Scan) restart(history uint64, after muster.Position) {
+func (s *Scan) restart(history uint64, after model.Position) {
 	s.history, s.from, s.complete, s.to, s.hits, s.news = history, after.Revision, after.Revision, after, nil, true
 }
 
 // skip moves a position past the changes that are known not to match. A follower that had nothing to do then need not
 // read them from the log, which may no longer have them.
-func (s *Scan) skip(history uint64, pos muster.Position) muster.Position {
+func (s *Scan) skip(history uint64, pos model.Position) model.Position {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.history != history || pos.Revision < s.complete || pos.Revision >= s.to.Revision {
@@ -65,7 +65,7 @@ func (s *Scan) skip(history uint64, pos muster.Position) muster.Position {
 	}
 	for _, h := range s.hits {
 		if h.change.Revision > pos.Revision {
-			return later(pos, muster.Position{Revision: h.change.Revision - 1}) // that match follows, with its tag
+			return later(pos, model.Position{Revision: h.change.Revision - 1}) // that match follows, with its tag
 		}
 	}
 	return s.to
@@ -73,7 +73,7 @@ func (s *Scan) skip(history uint64, pos muster.Position) muster.Position {
 
 // next returns the first match after a position, and its source. If there is none, it returns the position up to which
 // there is no match. ErrBehind: a block of the log must be loaded first.
-func (s *Scan) next(at state, pos muster.Position) (hit, Source, muster.Position, error) {
+func (s *Scan) next(at state, pos model.Position) (hit, Source, model.Position, error) {
 	if pos.Revision < at.floor.Revision || pos.Revision+1 < at.oldest {
 		pos = s.skip(at.history, pos)
 	}
@@ -101,7 +101,7 @@ func (s *Scan) next(at state, pos muster.Position) (hit, Source, muster.Position
 			return hit{}, "", pos, ErrBehind
 		}
 		for _, c := range block {
-			pos = muster.Position{Revision: c.Revision, Tag: c.Batch}
+			pos = model.Position{Revision: c.Revision, Tag: c.Batch}
 			if deliver, left := s.spec.Match(c); deliver {
 				return hit{c, left}, FromLog, pos, nil
 			}
@@ -111,15 +111,15 @@ func (s *Scan) next(at state, pos muster.Position) (hit, Source, muster.Position
 
 // window returns the next match from the cache, which it updates first. It returns false when the ring no longer has
 // the required changes.
-func (s *Scan) window(at state, after int64) (hit, muster.Position, bool) {
+func (s *Scan) window(at state, after int64) (hit, model.Position, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.history != at.history || s.to.Revision+1 < at.oldest {
 		// The cache belongs to another history, or the ring has lost changes after it.
-		s.restart(at.history, muster.Position{Revision: after})
+		s.restart(at.history, model.Position{Revision: after})
 	}
 	if !s.forward(at) || !s.backward(after) {
-		return hit{}, muster.Position{}, false
+		return hit{}, model.Position{}, false
 	}
 	s.forget(at.oldest)
 	i, _ := slices.BinarySearchFunc(s.hits, after+1, func(h hit, revision int64) int {
@@ -129,7 +129,7 @@ func (s *Scan) window(at state, after int64) (hit, muster.Position, bool) {
 		return hit{}, s.to, true
 	}
 	c := s.hits[i].change
-	return s.hits[i], muster.Position{Revision: c.Revision, Tag: c.Batch}, true
+	return s.hits[i], model.Position{Revision: c.Revision, Tag: c.Batch}, true
 }
 
 // forward evaluates the changes that were published since the last call.

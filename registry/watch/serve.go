@@ -5,17 +5,17 @@ import (
 	"errors"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Spec is the filter of a subscription. The registry creates it. Equal subscriptions can share one.
 type Spec struct {
 	// Match reports whether a change is delivered, and whether the object has left the subscription because it no
 	// longer matches or was deleted. The result must depend only on the change.
-	Match func(*muster.Change) (deliver, left bool)
+	Match func(*model.Change) (deliver, left bool)
 	// Snapshot returns the present state as a sequence of generated changes, and its position. The state must be
 	// immutable. Nil: the subscription has no present state.
-	Snapshot func() (at muster.Position, next func() (*muster.Change, bool))
+	Snapshot func() (at model.Position, next func() (*model.Change, bool))
 	// Stale reports whether a new subscription must not share this Spec, because a name in the filter no longer refers
 	// to the same object. Nil: never.
 	Stale func() bool
@@ -24,7 +24,7 @@ type Spec struct {
 // Request determines the beginning of a subscription: after Since if it is set, with the present state if Initial is
 // set, otherwise now.
 type Request struct {
-	Since   *muster.Cursor
+	Since   *model.Cursor
 	Initial bool
 }
 
@@ -33,13 +33,13 @@ type Request struct {
 type Stream struct {
 	spec   Spec
 	served bool
-	events chan *muster.Event
+	events chan *model.Event
 }
 
 type streamKey struct{}
 
 // NewStream returns a stream for one execution of a subscription.
-func NewStream() *Stream { return &Stream{events: make(chan *muster.Event, 1)} }
+func NewStream() *Stream { return &Stream{events: make(chan *model.Event, 1)} }
 
 // WithStream returns a context in which Serve uses s.
 func WithStream(ctx context.Context, s *Stream) context.Context {
@@ -51,12 +51,12 @@ func (s *Stream) Spec() (Spec, bool) { return s.spec, s.served }
 
 // Feed sends an event to the reader of the channel. The channel has room for one event: Feed blocks until the previous
 // one has been read.
-func (s *Stream) Feed(e *muster.Event) { s.events <- e }
+func (s *Stream) Feed(e *model.Event) { s.events <- e }
 
 // Serve starts a subscription for a resolver. With a Stream in the context, it passes the Spec to it and returns at
 // once. Otherwise it sends the events itself until ctx ends or the subscription fails, and then closes the channel. The
 // channel cannot report the error; use Follow if you need it.
-func (h *Hub) Serve(ctx context.Context, spec Spec, r Request) (<-chan *muster.Event, error) {
+func (h *Hub) Serve(ctx context.Context, spec Spec, r Request) (<-chan *model.Event, error) {
 	if s, ok := ctx.Value(streamKey{}).(*Stream); ok {
 		if s.served {
 			return nil, errors.New("a stream carries one subscription")
@@ -68,10 +68,10 @@ func (h *Hub) Serve(ctx context.Context, spec Spec, r Request) (<-chan *muster.E
 	if err != nil {
 		return nil, err
 	}
-	events := make(chan *muster.Event)
+	events := make(chan *model.Event)
 	go func() {
 		defer close(events)
-		_ = f.run(ctx, func(e *muster.Event) error {
+		_ = f.run(ctx, func(e *model.Event) error {
 			select {
 			case events <- e:
 				return nil
@@ -85,7 +85,7 @@ func (h *Hub) Serve(ctx context.Context, spec Spec, r Request) (<-chan *muster.E
 
 // Follow calls yield with each event until ctx ends, yield returns an error, or the subscription cannot continue
 // (COMPACTED, UNAVAILABLE). It returns the reason.
-func (h *Hub) Follow(ctx context.Context, spec Spec, r Request, yield func(*muster.Event) error) error {
+func (h *Hub) Follow(ctx context.Context, spec Spec, r Request, yield func(*model.Event) error) error {
 	f, err := h.Scan(spec).Follow(ctx, r)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (h *Hub) Follow(ctx context.Context, spec Spec, r Request, yield func(*must
 	return f.run(ctx, yield)
 }
 
-func (f *Follower) run(ctx context.Context, yield func(*muster.Event) error) error {
+func (f *Follower) run(ctx context.Context, yield func(*model.Event) error) error {
 	timer := time.NewTimer(time.Until(f.Due()))
 	defer timer.Stop()
 	for {

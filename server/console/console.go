@@ -122,7 +122,7 @@ func contentType(name string) string {
 	}
 }
 
-// serversHeader is muster.ServersHeader, which one of several servers has set before. The page may call them all.
+// serversHeader is model.ServersHeader, which one of several servers has set before. The page may call them all.
 const serversHeader = "Muster-Servers"
 
 // plainAddress matches the addresses that a policy can name. That excludes those of IPv6.

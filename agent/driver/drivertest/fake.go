@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Fake is a driver in memory. It also implements driver.Images, driver.Logs, driver.Stats, driver.Volumes,
@@ -103,7 +103,7 @@ func (h *Host) hook(ctx context.Context, spec driver.Spec) error {
 func (h *Host) claim(spec driver.Spec) (*machine, string, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if image := muster.ImageRef(spec.Image, spec.ImageDigest); !slices.Contains(h.images, image) {
+	if image := model.ImageRef(spec.Image, spec.ImageDigest); !slices.Contains(h.images, image) {
 		return nil, "", fmt.Errorf("%w: %s", driver.ErrNoImage, image)
 	}
 	if err := h.allowedLocked(spec.Volumes); err != nil {

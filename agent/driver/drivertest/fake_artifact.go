@@ -7,8 +7,8 @@ import (
 	"path"
 	"strings"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Install writes the content of the artifact, as one file, to the machine's disk.
@@ -53,7 +53,7 @@ func (h *Host) runningLocked(name string) (*machine, error) {
 		return nil, fmt.Errorf("%w: %s", driver.ErrNotFound, name)
 	}
 	if m.status.State != driver.Running {
-		return nil, muster.Errorf(muster.Conflict, "the machine %s does not run", name)
+		return nil, model.Errorf(model.Conflict, "the machine %s does not run", name)
 	}
 	return m, nil
 }

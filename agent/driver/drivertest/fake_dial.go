@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // DialMachine connects from the test process while the machine runs, because machines of a Fake have no network.
@@ -19,7 +19,7 @@ func (f *Fake) DialMachine(ctx context.Context, machine, network, address string
 	case !ok:
 		return nil, fmt.Errorf("%w: %s", driver.ErrNotFound, machine)
 	case !running:
-		return nil, muster.Errorf(muster.Conflict, "the machine %s does not run", machine)
+		return nil, model.Errorf(model.Conflict, "the machine %s does not run", machine)
 	}
 	return new(net.Dialer).DialContext(ctx, network, address)
 }

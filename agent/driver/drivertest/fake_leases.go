@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // LeaseClock implements driver.Leases.
@@ -39,7 +39,7 @@ func (h *Host) enforceLease(m *machine) {
 		left := max(h.leases[m.process.Spec.Machine], h.delayed) - time.Since(h.created)
 		h.mu.Unlock()
 		if left <= 0 {
-			h.end(m, nil, muster.LeaseExpired)
+			h.end(m, nil, model.LeaseExpired)
 			return
 		}
 		select {

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // fakeProcess is a process in a machine of a Host.
@@ -39,7 +39,7 @@ func (f *Fake) StartProcess(_ context.Context, spec driver.ProcessSpec) (driver.
 		return driver.ProcessStatus{}, fmt.Errorf("%w: %s", driver.ErrNotFound, spec.Machine)
 	}
 	if m.status.State != driver.Running {
-		return driver.ProcessStatus{}, muster.Errorf(muster.Conflict, "the machine %s does not run", spec.Machine)
+		return driver.ProcessStatus{}, model.Errorf(model.Conflict, "the machine %s does not run", spec.Machine)
 	}
 	before, ok := h.processes[spec.ProcessRef]
 	if ok && before.status.State != driver.Exited {
@@ -110,7 +110,7 @@ func (h *Host) processEndedLocked(p *fakeProcess, code *int, reason string, caus
 	p.status.State, p.status.PID, p.status.ExitCode = driver.Exited, 0, code
 	p.status.Reason, p.status.Cause, p.status.Ended = reason, cause, time.Now()
 	p.status.OOM = strings.Contains(reason, "out of memory")
-	p.status.Output = muster.Storable(p.process.Output(), driver.OutputLimit)
+	p.status.Output = model.Storable(p.process.Output(), driver.OutputLimit)
 	close(p.ended)
 	p.kill()
 	for w := range h.processWatchers {

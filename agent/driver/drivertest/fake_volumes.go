@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // mounted is a volume or host directory and its mount point in a machine.
@@ -24,7 +24,7 @@ func (p *Process) place(path string) (disk *Disk, at string, readOnly bool) {
 	disk, at = p.Disk, path
 	longest := ""
 	for _, v := range p.volumes {
-		if muster.Within(path, v.at) && len(v.at) > len(longest) {
+		if model.Within(path, v.at) && len(v.at) > len(longest) {
 			disk, at, readOnly, longest = v.disk, strings.TrimPrefix(path, v.at), v.readOnly, v.at
 		}
 	}
@@ -38,7 +38,7 @@ func (h *Host) AllowHostPath(path string) {
 	h.allowed[path] = &Disk{files: map[string]string{}}
 }
 
-func (h *Host) allowedLocked(mounts []muster.VolumeMount) error {
+func (h *Host) allowedLocked(mounts []model.VolumeMount) error {
 	for _, m := range mounts {
 		if m.HostPath != "" && h.allowed[m.HostPath] == nil {
 			return fmt.Errorf("the host path %s is not allowed", m.HostPath)
@@ -48,7 +48,7 @@ func (h *Host) allowedLocked(mounts []muster.VolumeMount) error {
 }
 
 // mountLocked returns the mounts of a machine, and creates volumes that do not exist.
-func (h *Host) mountLocked(mounts []muster.VolumeMount) []mounted {
+func (h *Host) mountLocked(mounts []model.VolumeMount) []mounted {
 	var all []mounted
 	for _, m := range mounts {
 		disk := h.allowed[m.HostPath]

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Host is the host of a Fake's machines. It outlives the Fake, as a real host outlives its agent.
@@ -168,7 +168,7 @@ func (h *Host) end(m *machine, code *int, reason string) {
 	}
 	m.kill()
 	h.exitLocked(m, code, reason)
-	m.status.Output = muster.Storable(m.process.Output(), driver.OutputLimit)
+	m.status.Output = model.Storable(m.process.Output(), driver.OutputLimit)
 	for w := range h.watchers {
 		w.add(m.status.Spec.Machine)
 	}

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 func (s *suite) lifecycle(t *testing.T) {
@@ -115,14 +115,14 @@ func (s *suite) wrongSpec(t *testing.T) {
 		"env":        func(spec *driver.Spec) { spec.Env = map[string]string{"A=B": "c"} },
 		"addr":       func(spec *driver.Spec) { spec.Addr = "10.0.0.300/24" },
 		"volumes[0].path": func(spec *driver.Spec) {
-			spec.Volumes = []muster.VolumeMount{{Name: "data", Path: "/proc/data"}}
+			spec.Volumes = []model.VolumeMount{{Name: "data", Path: "/proc/data"}}
 		},
 		"gateway": func(spec *driver.Spec) { spec.Addr, spec.Gateway = "10.0.0.2/24", "10.0.1.1" },
 	} {
 		spec := s.spec("a", 1, nil)
 		change(&spec)
 		_, err := s.driver.Launch(t.Context(), spec)
-		if e, ok := errors.AsType[*muster.Error](err); !ok || e.Code != muster.Invalid || e.Field != name {
+		if e, ok := errors.AsType[*model.Error](err); !ok || e.Code != model.Invalid || e.Field != name {
 			t.Errorf("%s: %v, want INVALID with that field", name, err)
 		}
 	}

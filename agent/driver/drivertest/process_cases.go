@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // processes tests drivers with the ability driver.Processes.
@@ -88,7 +88,7 @@ func (s *suite) machineOfProcesses(t *testing.T) {
 	checkEnd(t,
 		s.awaitProcess(t, process.ProcessRef, func(p driver.ProcessStatus) bool { return p.State == driver.Exited }),
 		driver.Machine, "ended with its instance")
-	if _, err := d.StartProcess(t.Context(), process); muster.CodeOf(err) != muster.Conflict {
+	if _, err := d.StartProcess(t.Context(), process); model.CodeOf(err) != model.Conflict {
 		t.Errorf("in a machine that does not run: %v, want CONFLICT", err)
 	}
 	if err := s.driver.Remove(t.Context(), spec.Machine); err != nil {
@@ -122,7 +122,7 @@ func (s *suite) exec(t *testing.T) {
 	if exit, err := run(ctx, s.Commands.Stubborn); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("given up: %+v, %v", exit, err)
 	}
-	if exit, err := run(t.Context(), nil); muster.CodeOf(err) != muster.Invalid {
+	if exit, err := run(t.Context(), nil); model.CodeOf(err) != model.Invalid {
 		t.Errorf("without a command: %+v, %v", exit, err)
 	}
 }

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // with returns the first generation of a disk, with volumes.
-func (s *suite) with(disk string, command []string, volumes ...muster.VolumeMount) driver.Spec {
+func (s *suite) with(disk string, command []string, volumes ...model.VolumeMount) driver.Spec {
 	spec := s.spec(disk, 1, command)
 	spec.Volumes = volumes
 	return spec
@@ -28,7 +28,7 @@ func (s *suite) volumes(t *testing.T) driver.Volumes {
 
 func (s *suite) volumeOutlives(t *testing.T) {
 	first := s.with("a", s.Commands.Write("/srv/data/kept", "words"),
-		muster.VolumeMount{Name: "data", Path: "/srv/data"})
+		model.VolumeMount{Name: "data", Path: "/srv/data"})
 	checkExit(t, s.exited(t, first), 0, "exited with status 0", "")
 	if err := s.driver.Remove(t.Context(), first.Machine); err != nil {
 		t.Fatalf("remove: %v", err)
@@ -37,9 +37,9 @@ func (s *suite) volumeOutlives(t *testing.T) {
 	if names, err := s.volumes(t).Volumes(t.Context()); err != nil || !slices.Equal(names, []string{"data"}) {
 		t.Errorf("volumes after the machine was removed: %v, %v", names, err)
 	}
-	other := s.with("b", s.Commands.Read("/mnt/kept"), muster.VolumeMount{Name: "data", Path: "/mnt"})
+	other := s.with("b", s.Commands.Read("/mnt/kept"), model.VolumeMount{Name: "data", Path: "/mnt"})
 	checkExit(t, s.exited(t, other), 0, "exited with status 0", "words\n")
-	without := s.exited(t, s.with("c", s.Commands.Read("/mnt/kept"), muster.VolumeMount{Name: "empty", Path: "/mnt"}))
+	without := s.exited(t, s.with("c", s.Commands.Read("/mnt/kept"), model.VolumeMount{Name: "empty", Path: "/mnt"}))
 	if without.ExitCode == nil || *without.ExitCode == 0 {
 		t.Errorf("another volume has the file too: %+v", without)
 	}
@@ -49,7 +49,7 @@ func (s *suite) volumeOutlives(t *testing.T) {
 }
 
 func (s *suite) volumeShared(t *testing.T) {
-	data := muster.VolumeMount{Name: "data", Path: "/data"}
+	data := model.VolumeMount{Name: "data", Path: "/data"}
 	holder := s.with("a", s.Commands.Idle, data)
 	s.ready(t, holder)
 	checkExit(t, s.exited(t, s.with("b", s.Commands.Write("/data/kept", "words"), data)), 0, "exited with status 0", "")
@@ -61,7 +61,7 @@ func (s *suite) volumeShared(t *testing.T) {
 }
 
 func (s *suite) volumeReadOnly(t *testing.T) {
-	open, shut := muster.VolumeMount{Name: "data", Path: "/data"}, muster.VolumeMount{Name: "data", Path: "/data", ReadOnly: true}
+	open, shut := model.VolumeMount{Name: "data", Path: "/data"}, model.VolumeMount{Name: "data", Path: "/data", ReadOnly: true}
 	s.exited(t, s.with("a", s.Commands.Write("/data/kept", "words"), open))
 	m := s.exited(t, s.with("b", s.Commands.Write("/data/kept", "others"), shut))
 	if m.ExitCode == nil || *m.ExitCode == 0 || !strings.Contains(strings.ToLower(m.Output), "read-only") {
@@ -71,7 +71,7 @@ func (s *suite) volumeReadOnly(t *testing.T) {
 }
 
 func (s *suite) volumeRemoved(t *testing.T) {
-	spec := s.with("a", s.Commands.Write("/data/kept", "words"), muster.VolumeMount{Name: "data", Path: "/data"})
+	spec := s.with("a", s.Commands.Write("/data/kept", "words"), model.VolumeMount{Name: "data", Path: "/data"})
 	s.exited(t, spec)
 	d := s.volumes(t)
 	if err := d.RemoveVolume(t.Context(), "data"); !errors.Is(err, driver.ErrInUse) {
@@ -98,11 +98,11 @@ func (s *suite) hostPaths(t *testing.T) {
 	if got := s.volumes(t).HostPaths(); !slices.Equal(got, []string{s.HostPath}) {
 		t.Errorf("allowed are %v, want %s", got, s.HostPath)
 	}
-	allowed := muster.VolumeMount{HostPath: s.HostPath, Path: "/host"}
+	allowed := model.VolumeMount{HostPath: s.HostPath, Path: "/host"}
 	s.exited(t, s.with("a", s.Commands.Write("/host/kept", "words"), allowed))
 	allowed.ReadOnly = true
 	checkExit(t, s.exited(t, s.with("b", s.Commands.Read("/host/kept"), allowed)), 0, "exited with status 0", "words\n")
-	spec := s.with("c", nil, muster.VolumeMount{HostPath: s.Forbidden, Path: "/host"})
+	spec := s.with("c", nil, model.VolumeMount{HostPath: s.Forbidden, Path: "/host"})
 	if _, err := s.driver.Launch(t.Context(), spec); err == nil || !strings.Contains(err.Error(), s.Forbidden) {
 		t.Errorf("launch with a host path that is not allowed: %v, want an error that names it", err)
 	}

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
+	"github.com/muster-cloud/muster/model"
 )
 
 // host is a fake procfs and group file system.
@@ -131,7 +131,7 @@ func TestMakeRoom(t *testing.T) {
 			if c.message == "" && (err != nil || string(moved) != self) {
 				t.Errorf("make room: %v, moved %q", err, moved)
 			}
-			if c.message != "" && (muster.CodeOf(err) != muster.Unavailable || !strings.Contains(err.Error(), c.message) || len(moved) > 0) {
+			if c.message != "" && (model.CodeOf(err) != model.Unavailable || !strings.Contains(err.Error(), c.message) || len(moved) > 0) {
 				t.Errorf("make room: %v, moved %q, want UNAVAILABLE: %s", err, moved, c.message)
 			}
 		})
@@ -148,7 +148,7 @@ func TestFind_SaysWhatIsMissing(t *testing.T) {
 			proc, root := host(t, c.groups, c.mounts)
 			put(t, filepath.Join(root, "cgroup.controllers"), c.controllers)
 			_, err := cgroup.Find(proc)
-			if muster.CodeOf(err) != muster.Unavailable || !strings.Contains(err.Error(), c.message) {
+			if model.CodeOf(err) != model.Unavailable || !strings.Contains(err.Error(), c.message) {
 				t.Errorf("find: %v, want UNAVAILABLE: %s", err, c.message)
 			}
 		})

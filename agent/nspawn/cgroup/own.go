@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // unified is the key of the cgroup2 hierarchy, because /proc/PID/cgroup lists it without a controller.
@@ -100,14 +100,14 @@ func (o *Own) decide() error {
 	if slices.ContainsFunc(need, has) {
 		for _, controller := range need {
 			if !has(controller) {
-				return muster.Errorf(muster.Unavailable,
+				return model.Errorf(model.Unavailable,
 					"the cgroup controller %s is not mounted: mount it below /sys/fs/cgroup", controller)
 			}
 		}
 		return nil
 	}
 	if !has(unified) {
-		return muster.Errorf(muster.Unavailable, "no cgroup hierarchy is mounted: mount -t cgroup2 none /sys/fs/cgroup")
+		return model.Errorf(model.Unavailable, "no cgroup hierarchy is mounted: mount -t cgroup2 none /sys/fs/cgroup")
 	}
 	o.v2 = true
 	if filepath.Base(o.dirs[unified]) == delegateSubgroup {
@@ -124,7 +124,7 @@ func (o *Own) checkDelegation() error {
 	}
 	for _, controller := range controllers() {
 		if !slices.Contains(strings.Fields(string(text)), controller) {
-			return muster.Errorf(muster.Unavailable,
+			return model.Errorf(model.Unavailable,
 				"the agent's cgroup %s has no controller %s: run the agent as a unit with Delegate=yes",
 				o.dirs[unified], controller)
 		}
@@ -166,7 +166,7 @@ func (o *Own) MakeRoom() error {
 	}
 	for _, pid := range strings.Fields(string(text)) {
 		if pid != self {
-			return muster.Errorf(muster.Unavailable, "the agent's cgroup %s has other processes too, such as %s, so its controllers cannot be delegated: run the agent as a separate unit with Delegate=yes", dir, pid)
+			return model.Errorf(model.Unavailable, "the agent's cgroup %s has other processes too, such as %s, so its controllers cannot be delegated: run the agent as a separate unit with Delegate=yes", dir, pid)
 		}
 	}
 	return moveDown(dir, delegateSubgroup)

@@ -15,13 +15,13 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/model"
 )
 
 // backend is a web server that counts its requests.
 type backend struct {
-	muster.RegisterInput
+	model.RegisterInput
 	served atomic.Int64
 }
 
@@ -35,7 +35,7 @@ func newBackend(t *testing.T) *backend {
 	t.Cleanup(s.Close)
 	at := netip.MustParseAddrPort(s.Listener.Addr().String())
 	port := int(at.Port())
-	b.RegisterInput = muster.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: at.Addr().String(), Port: &port}
+	b.RegisterInput = model.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: at.Addr().String(), Port: &port}
 	return b
 }
 
@@ -75,7 +75,7 @@ func TestNginx_FollowsTheFeed(t *testing.T) {
 	}
 	s.register(second.RegisterInput)
 	eventually(t, "the second gets requests", func() bool { want(); return second.served.Load() > 3 })
-	if _, err := s.api.Deregister(t.Context(), muster.DeregisterInput{
+	if _, err := s.api.Deregister(t.Context(), model.DeregisterInput{
 		Cluster: "prod", Protocol: "http", Service: "web", Address: first.Address, Port: first.Port,
 	}); err != nil {
 		t.Fatal(err)

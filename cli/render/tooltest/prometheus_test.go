@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestPrometheus_ScrapesWhatTheFeedNames has a real Prometheus ask the server, read the
@@ -21,7 +21,7 @@ func TestPrometheus_ScrapesWhatTheFeedNames(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	target := newBackend(t).RegisterInput
-	target.Protocol, target.Annotations = "metrics", muster.Map{"prometheus.io/scrape": "true", "prometheus.io/path": "/stats", "zone": "ä \"1\""}
+	target.Protocol, target.Annotations = "metrics", model.Map{"prometheus.io/scrape": "true", "prometheus.io/path": "/stats", "zone": "ä \"1\""}
 	s.register(target)
 	file := filepath.Join(s.dir, "targets.json")
 	s.muster(0, "registration", "prometheus", "-o", file)
@@ -40,7 +40,7 @@ func TestPrometheus_ScrapesWhatTheFeedNames(t *testing.T) {
 		}
 		return jobs["asked"] && jobs["read"]
 	})
-	if _, err := s.api.Deregister(t.Context(), muster.DeregisterInput{
+	if _, err := s.api.Deregister(t.Context(), model.DeregisterInput{
 		Cluster: "prod", Protocol: "metrics", Service: "web", Address: target.Address, Port: target.Port,
 	}); err != nil {
 		t.Fatal(err)

@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -55,7 +55,7 @@ func serve(t *testing.T) *site {
 }
 
 // register enters entries by hand, many at a time.
-func (s *site) register(entries ...muster.RegisterInput) {
+func (s *site) register(entries ...model.RegisterInput) {
 	s.t.Helper()
 	g, ctx := errgroup.WithContext(s.t.Context())
 	g.SetLimit(64)

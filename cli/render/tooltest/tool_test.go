@@ -13,8 +13,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -22,12 +22,12 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // sample has the registered entries, once for each protocol of the templates.
 type sample struct {
 	name    string
-	entries []muster.RegisterInput // of web, without a protocol
-	want    []string               // places that are in every file
+	entries []model.RegisterInput // of web, without a protocol
+	want    []string              // places that are in every file
 }
 
-func web(address string, annotations muster.Map) muster.RegisterInput {
-	return muster.RegisterInput{Cluster: "prod", Service: "web", Address: address, Port: new(8080), Annotations: annotations}
+func web(address string, annotations model.Map) model.RegisterInput {
+	return model.RegisterInput{Cluster: "prod", Service: "web", Address: address, Port: new(8080), Annotations: annotations}
 }
 
 func samples() []sample {
@@ -36,21 +36,21 @@ func samples() []sample {
 	for n := range many {
 		all.entries = append(all.entries, web(fmt.Sprintf("10.0.%d.%d", n>>8, n&255), nil))
 	}
-	hostile := func(address, text string) muster.RegisterInput {
-		return web(address, muster.Map{
+	hostile := func(address, text string) model.RegisterInput {
+		return web(address, model.Map{
 			"note": text, "weight": text, "prometheus.io/scrape": "true", "prometheus.io/path": text, "version": text, "odd-key": text,
 		})
 	}
 	return []sample{
 		{name: "none"},
-		{name: "one", entries: []muster.RegisterInput{web("10.0.0.1", muster.Map{"weight": "7", "note": "the first"})}, want: []string{"10.0.0.1:8080"}},
-		{name: "IPv6", entries: []muster.RegisterInput{web("2001:db8::5", nil), web("::ffff:10.0.0.7", nil), web("10.0.0.1", nil)}, want: []string{
+		{name: "one", entries: []model.RegisterInput{web("10.0.0.1", model.Map{"weight": "7", "note": "the first"})}, want: []string{"10.0.0.1:8080"}},
+		{name: "IPv6", entries: []model.RegisterInput{web("2001:db8::5", nil), web("::ffff:10.0.0.7", nil), web("10.0.0.1", nil)}, want: []string{
 			"[2001:db8::5]:8080", "[::ffff:10.0.0.7]:8080", "10.0.0.1:8080",
 		}},
-		{name: "no port", entries: []muster.RegisterInput{
+		{name: "no port", entries: []model.RegisterInput{
 			{Cluster: "prod", Service: "web", Address: "10.0.0.3"}, web("10.0.0.4", nil),
 		}, want: []string{"10.0.0.4:8080"}},
-		{name: "quotes and unicode", entries: []muster.RegisterInput{
+		{name: "quotes and unicode", entries: []model.RegisterInput{
 			hostile("10.0.0.1", `"double" 'single' \back\ $dollar {{ braces }} %percent`),
 			hostile("10.0.0.2", "one\u2028server 192.0.2.1:1;\u2029}# more"),
 			hostile("10.0.0.3", "Grüße aus Zürich 🦀 日本語 ʼ \u202e"),
@@ -61,8 +61,8 @@ func samples() []sample {
 	}
 }
 
-func (l sample) over(protocol string) []muster.RegisterInput {
-	out := make([]muster.RegisterInput, len(l.entries))
+func (l sample) over(protocol string) []model.RegisterInput {
+	out := make([]model.RegisterInput, len(l.entries))
 	for i, e := range l.entries {
 		e.Protocol = protocol
 		out[i] = e
@@ -106,7 +106,7 @@ func TestExamples_AreAccepted(t *testing.T) {
 func TestMetrics_AreAccepted(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	s.register(sample{entries: []muster.RegisterInput{web("10.0.0.1", nil), web("2001:db8::5", muster.Map{"note": `"quoted" \ ü`})}}.over("http")...)
+	s.register(sample{entries: []model.RegisterInput{web("10.0.0.1", nil), web("2001:db8::5", model.Map{"note": `"quoted" \ ü`})}}.over("http")...)
 	file := filepath.Join(s.dir, `odd "name" \ ü.conf`)
 	ours := filepath.Join(s.dir, "render.prom")
 	s.muster(0, "render", "-t", example("nginx.tmpl"), "-o", file, "--metrics-file", ours)

@@ -13,7 +13,7 @@ import (
 	"github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
 
-	"github.com/muster-cloud/muster/internal/compat/schema"
+	"github.com/muster-cloud/muster/internal/test/compat/schema"
 	"github.com/muster-cloud/muster/internal/test/load"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/cli"
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestMain lets the tests run this binary as the program muster.
@@ -94,8 +94,8 @@ func (s *server) change(upTo int64) (first string) {
 		s.t.Fatal(err)
 	}
 	if info.Revision == 0 {
-		_, err := s.api.RegisterNode(s.t.Context(), muster.RegisterNodeInput{
-			ID: "n1", Hostname: "n1", Addr: "192.0.2.7", Port: 8080, Role: muster.Compute, CPUCount: 4, MemoryMB: 4096, Incarnation: 1,
+		_, err := s.api.RegisterNode(s.t.Context(), model.RegisterNodeInput{
+			ID: "n1", Hostname: "n1", Addr: "192.0.2.7", Port: 8080, Role: model.Compute, CPUCount: 4, MemoryMB: 4096, Incarnation: 1,
 		})
 		if err != nil {
 			s.t.Fatal(err)

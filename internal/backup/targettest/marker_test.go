@@ -3,8 +3,8 @@ package targettest_test
 import (
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestMarker_ReplacesTheEarlierOne(t *testing.T) {
@@ -16,7 +16,7 @@ func TestMarker_ReplacesTheEarlierOne(t *testing.T) {
 				t.Fatalf("%s: %v", kind, err)
 			}
 		}
-		if err := backup.ReadMarker(t.Context(), place, names[0]); muster.CodeOf(err) != muster.NotFound {
+		if err := backup.ReadMarker(t.Context(), place, names[0]); model.CodeOf(err) != model.NotFound {
 			t.Errorf("%s, the earlier marker: %v", kind, err)
 		}
 		if err := backup.ReadMarker(t.Context(), place, names[1]); err != nil {

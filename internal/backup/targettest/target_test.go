@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/backup"
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/model"
 )
 
 // targets are the kinds of targets, each empty.
@@ -163,7 +163,7 @@ func TestTarget_SaysWhatToDo(t *testing.T) {
 		if err == nil {
 			_, err = backup.List(t.Context(), target, "")
 		}
-		if muster.CodeOf(err) == "" || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret@") {
+		if model.CodeOf(err) == "" || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret@") {
 			t.Errorf("%s: %v", place, err)
 		}
 	}

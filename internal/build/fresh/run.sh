@@ -23,7 +23,7 @@ trap remove EXIT
 
 # Go's files have the same paths as here, because the keys of the build cache contain them.
 inside() {
-	SYSTEMD_SECCOMP=0 SYSTEMD_NSPAWN_TMPFS_TMP=0 internal/testhost/scripts/ingroup.sh "$name" \
+	SYSTEMD_SECCOMP=0 SYSTEMD_NSPAWN_TMPFS_TMP=0 internal/test/testhost/scripts/ingroup.sh "$name" \
 		systemd-nspawn --quiet --directory="$root" --register=no --keep-unit --console=pipe --link-journal=no \
 		--bind-ro="$goroot" --bind-ro="$modules" --bind="$cache:/var/cache/go-build" "$@"
 }
@@ -33,7 +33,7 @@ chmod 700 "$(dirname "$cache")"
 # Root and the user both write to it.
 setfacl --recursive --modify=u:1000:rwX,d:u:1000:rwX "$cache" || true
 
-internal/testhost/scripts/release.sh "$root" "$release" ca-certificates git make passwd
+internal/test/testhost/scripts/release.sh "$root" "$release" ca-certificates git make passwd
 git clone --quiet --no-hardlinks . "$root$PWD"
 ln -s "$goroot/bin/go" "$root/usr/local/bin/go"
 chmod 755 "$root/root"

@@ -1,4 +1,4 @@
 #!/usr/bin/env bash
 # Restores from backups under nodes that go on, with 5,000 seeds; `make test` runs a few.
 set -euo pipefail
-go test ./internal/simulation -run='TestRestores$' -count=1 -timeout=3h -simulation.seeds=1000
+go test ./internal/test/simulation -run='TestRestores$' -count=1 -timeout=3h -simulation.seeds=1000

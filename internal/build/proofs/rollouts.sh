@@ -4,4 +4,4 @@
 set -euo pipefail
 PATH=$PATH:/usr/sbin
 go test ./internal/test/e2e -run='^TestApps_' -count=1 -v -timeout=1h -parallel=4 -apps.whole
-go test ./internal/simulation -run='^TestApps$' -count=1 -timeout=3h -simulation.seeds=1000
+go test ./internal/test/simulation -run='^TestApps$' -count=1 -timeout=3h -simulation.seeds=1000

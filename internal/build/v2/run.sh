@@ -34,7 +34,7 @@ release=$(basename "$work"/kernel/lib/modules/*)
 
 # The root: this machine's Debian, the modules and the tests.
 root=$work/root
-internal/testhost/scripts/mkdeb.sh "$root" systemd-sysv systemd dbus systemd-container iproute2 busybox-static coreutils \
+internal/test/testhost/scripts/mkdeb.sh "$root" systemd-sysv systemd dbus systemd-container iproute2 busybox-static coreutils \
 	bash dash util-linux sed grep mawk nftables procps base-files libc-bin hostname kmod
 cp -a "$work/kernel/lib/modules" "$root/usr/lib/"
 depmod -b "$root" "$release"

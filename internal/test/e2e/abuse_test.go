@@ -15,9 +15,9 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/graph/transport/audit"
+	"github.com/muster-cloud/muster/model"
 )
 
 // post sends a GraphQL request as it is and returns the answer's status and body.
@@ -232,8 +232,8 @@ func TestServer_LargeBodiesThatTrickle(t *testing.T) {
 	defer patient.Close()
 	input := crashNode(1)
 	for k := range 1000 {
-		input.Instances = append(input.Instances, muster.InstanceReportInput{
-			Machine: fmt.Sprintf("elsewhere-i-%d-1", k+1), Epoch: "elsewhere", ID: muster.InstanceIDOf(int64(k + 1)), Generation: 1, Status: muster.Running,
+		input.Instances = append(input.Instances, model.InstanceReportInput{
+			Machine: fmt.Sprintf("elsewhere-i-%d-1", k+1), Epoch: "elsewhere", ID: model.InstanceIDOf(int64(k + 1)), Generation: 1, Status: model.Running,
 		})
 	}
 	if _, err := patient.RegisterNode(t.Context(), input); err != nil {

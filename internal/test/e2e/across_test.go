@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestHosts has instances on three nodes of two kinds, which have joined over TLS: they reach each other, their limits
@@ -30,10 +30,10 @@ func TestHosts(t *testing.T) {
 	}
 	run("instances are launched", func(*testing.T) {
 		for _, n := range h.nodes() {
-			web[n] = h.begin(n, muster.Nano, "mkdir /www && hostname >/www/name && exec httpd -f -p 80 -h /www")
+			web[n] = h.begin(n, model.Nano, "mkdir /www && hostname >/www/name && exec httpd -f -p 80 -h /www")
 		}
 		for n, i := range web {
-			web[n] = h.settle(i, muster.Running)
+			web[n] = h.settle(i, model.Running)
 		}
 	})
 	run("they reach each other", func(t *testing.T) { h.reachEachOther(t, web) })
@@ -93,14 +93,14 @@ func (h *hosts) limitsBind(t *testing.T) {
 	kinds := []hostNode{h.light[0], h.heavy}
 	spinning, greedy := map[hostNode]*client.Instance{}, map[hostNode]*client.Instance{}
 	for _, n := range kinds {
-		spinning[n] = h.begin(n, muster.Nano, `time timeout 4 sh -c 'while :; do :; done'; exit 0`)
-		greedy[n] = h.begin(n, muster.Nano, "dd if=/dev/zero of=/dev/null bs=200M count=1")
+		spinning[n] = h.begin(n, model.Nano, `time timeout 4 sh -c 'while :; do :; done'; exit 0`)
+		greedy[n] = h.begin(n, model.Nano, "dd if=/dev/zero of=/dev/null bs=200M count=1")
 	}
 	for _, n := range kinds {
-		if i := h.settle(greedy[n], muster.Failed); i.StatusReason != "out of memory" {
+		if i := h.settle(greedy[n], model.Failed); i.StatusReason != "out of memory" {
 			t.Errorf("200 MB in a NANO on %s: %s", n.id(), i.StatusReason)
 		}
-		i := h.settle(spinning[n], muster.Stopped)
+		i := h.settle(spinning[n], model.Stopped)
 		said := spent.FindStringSubmatch(i.Output)
 		if said == nil {
 			t.Fatalf("the busy instance on %s printed %q", n.id(), i.Output)
@@ -126,10 +126,10 @@ func (h *hosts) upgradeUnder(t *testing.T, n hostNode, web map[hostNode]*client.
 	n.upgrade(t)
 	h.await(n, node.Incarnation+1)
 	// It has looked at what runs: it takes orders.
-	h.launch(n, muster.Nano, muster.Stopped, "true")
+	h.launch(n, model.Nano, model.Stopped, "true")
 	for on, i := range web {
 		now, err := h.api.Instance(t.Context(), i.ID)
-		if err != nil || now.PID == nil || *now.PID != *i.PID || now.Revision != i.Revision || now.Status != muster.Running {
+		if err != nil || now.PID == nil || *now.PID != *i.PID || now.Revision != i.Revision || now.Status != model.Running {
 			t.Errorf("after the upgrade of %s the instance on %s is %+v, %v, before it %+v", n.id(), on.id(), now, err, i)
 		}
 		if out, err := on.within(*i.PID, "hostname").CombinedOutput(); string(out) != i.Name+"\n" {
@@ -150,7 +150,7 @@ func (h *hosts) upgradeUnder(t *testing.T, n hostNode, web map[hostNode]*client.
 	}
 	var said []string
 	for _, e := range changes.Edges {
-		if c := e.Node; c.ObjectID == string(node.UID) || running(c.ObjectID) || c.Kind != muster.KindInstance {
+		if c := e.Node; c.ObjectID == string(node.UID) || running(c.ObjectID) || c.Kind != model.KindInstance {
 			said = append(said, fmt.Sprintf("%s %s: %s", c.Kind, c.ObjectID, c.Reason))
 		}
 	}
@@ -164,7 +164,7 @@ func (h *hosts) upgradeUnder(t *testing.T, n hostNode, web map[hostNode]*client.
 func (h *hosts) routeInTheWay(t *testing.T) {
 	l := h.light[0]
 	command(t, "ip", "-n", h.net.host(l.k), "route", "add", "10.213.0.0/16", "via", addressOf(hostServer))
-	i := h.launch(l, muster.Nano, muster.Failed, "true")
+	i := h.launch(l, model.Nano, model.Failed, "true")
 	want := "overlaps its route 10.213.0.0/16 via " + addressOf(hostServer) + " dev eth0: choose another network for the cluster with --instance-network, or remove the route"
 	if !strings.Contains(i.StatusReason, want) {
 		t.Errorf("it has failed because %q, want %q in it", i.StatusReason, want)
@@ -172,7 +172,7 @@ func (h *hosts) routeInTheWay(t *testing.T) {
 	until(t, "the node's own routes are gone", func() bool { return l.routes(t) == "" })
 	command(t, "ip", "-n", h.net.host(l.k), "route", "del", "10.213.0.0/16")
 	until(t, "they are there again", func() bool { return strings.Count(l.routes(t), "\n") == heavyHost-1 })
-	h.launch(l, muster.Nano, muster.Stopped, "true")
+	h.launch(l, model.Nano, model.Stopped, "true")
 }
 
 // nodeGoes has a node removed: the others route to it no more.

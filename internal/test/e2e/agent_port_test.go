@@ -4,15 +4,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 func (c *cloud) publishAt(port string) *client.Service {
 	c.t.Helper()
 	c.muster("service", "deploy", "at-"+port, "--type", "NANO", "--port", "80", "--publish", port,
 		"--", "httpd", "-f", "-p", "80", "-h", "/etc")
-	s, err := c.api.Service(c.t.Context(), muster.ServiceID("at-"+port))
+	s, err := c.api.Service(c.t.Context(), model.ServiceID("at-"+port))
 	check(c.t, err)
 	return s
 }

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // wholeApps is the flag with which `make proof` runs the tests of apps.
@@ -31,7 +31,7 @@ func appRounds() (updates, requests int) {
 // check and load their files, so only the whole proof holds them to it.
 func balancedDrain() string {
 	if isWhole() {
-		return muster.DefaultDrainFor.String()
+		return model.DefaultDrainFor.String()
 	}
 	return "10s"
 }
@@ -85,11 +85,11 @@ func (s *appSite) deploy(args ...string) {
 }
 
 // runs checks that the app consists of exactly these replicas of a release, and returns their nodes.
-func (s *appSite) runs(release, replicas int) (nodes []muster.NodeID) {
+func (s *appSite) runs(release, replicas int) (nodes []model.NodeID) {
 	s.t.Helper()
 	until(s.t, "the app is RUNNING", func() bool {
 		o, err := s.api.App(s.t.Context(), "prod/web")
-		return err == nil && o.Status == muster.AppRunning
+		return err == nil && o.Status == model.AppRunning
 	})
 	services, err := s.api.AppServices(s.t.Context(), "prod/web")
 	if err != nil || len(services) != replicas {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/model"
 )
 
 // updates rolls new releases of three replicas out under load.
@@ -93,7 +93,7 @@ func TestApps_FailingReleases(t *testing.T) {
 		said, err := s.cli(append(strings.Fields("deploy prod/web --wait --stable-for 30s --env VERSION=bad"),
 			strings.Fields(c.args)...)...)
 		r := s.release(k + 2)
-		if err == nil || r.Status != muster.ReleaseFailed || !strings.Contains(r.StatusReason, c.reason) ||
+		if err == nil || r.Status != model.ReleaseFailed || !strings.Contains(r.StatusReason, c.reason) ||
 			!strings.Contains(r.Output, c.output) || !strings.Contains(said, r.StatusReason) {
 			t.Errorf("%s: the release is %+v, and the command ended with %v: %s", c.args, r, err, said)
 		}
@@ -105,7 +105,7 @@ func TestApps_FailingReleases(t *testing.T) {
 	if versions := load.end("while releases fail"); !slices.Equal(versions, []string{"1"}) {
 		t.Errorf("the versions %v have answered", versions)
 	}
-	for c, err := range s.api.AllServices(t.Context(), &muster.ServiceFilter{Status: muster.ServiceStatuses()}) {
+	for c, err := range s.api.AllServices(t.Context(), &model.ServiceFilter{Status: model.ServiceStatuses()}) {
 		if err != nil || c.Replica.Serving != (c.Replica.Release == 1) {
 			t.Errorf("%+v, %v", c, err)
 		}
@@ -161,7 +161,7 @@ func TestApps_ServerKilledAtEachStep(t *testing.T) {
 		t.Errorf("the versions %v have answered", versions)
 	}
 	var created []string
-	for c, err := range s.api.AllServices(t.Context(), &muster.ServiceFilter{Status: muster.ServiceStatuses()}) {
+	for c, err := range s.api.AllServices(t.Context(), &model.ServiceFilter{Status: model.ServiceStatuses()}) {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // BenchmarkDeploy deploys a program, which is fetched by http, into an instance that runs, and measures how long it takes
@@ -21,22 +21,22 @@ func BenchmarkDeploy(b *testing.B) {
 	var running, healthy []time.Duration
 	for n := 0; b.Loop(); n++ {
 		begin := time.Now()
-		s, err := d.api.DeployService(b.Context(), muster.DeployServiceInput{
+		s, err := d.api.DeployService(b.Context(), model.DeployServiceInput{
 			InstanceID: &d.instance, Name: fmt.Sprint("web", n), DeployURL: d.url, // with a checksum it would be fetched once
-			Port: 8080, Publish: &muster.Published{Protocol: muster.TCP},
-			Checks: []muster.Check{{Name: "page", Kind: muster.HTTPCheck, Interval: time.Second}},
+			Port: 8080, Publish: &model.Published{Protocol: model.TCP},
+			Checks: []model.Check{{Name: "page", Kind: model.HTTPCheck, Interval: time.Second}},
 		})
 		if err != nil {
 			b.Fatal(err)
 		}
-		d.hear(b, s.ID, func(s *client.Service) bool { return s.Status == muster.ServiceRunning })
+		d.hear(b, s.ID, func(s *client.Service) bool { return s.Status == model.ServiceRunning })
 		running = append(running, time.Since(begin))
-		d.hear(b, s.ID, func(s *client.Service) bool { return s.Health == muster.HealthOK })
+		d.hear(b, s.ID, func(s *client.Service) bool { return s.Health == model.HealthOK })
 		healthy = append(healthy, time.Since(begin))
 		if _, err := d.api.RemoveService(b.Context(), s.ID); err != nil {
 			b.Fatal(err)
 		}
-		d.hear(b, s.ID, func(s *client.Service) bool { return s.Status == muster.ServiceRemoved })
+		d.hear(b, s.ID, func(s *client.Service) bool { return s.Status == model.ServiceRemoved })
 	}
 	median := func(all []time.Duration) float64 {
 		slices.Sort(all)
@@ -50,7 +50,7 @@ func BenchmarkDeploy(b *testing.B) {
 // deployBench is a server, a node with an instance that runs, and what is deployed into it.
 type deployBench struct {
 	api      *client.Client
-	instance muster.InstanceID
+	instance model.InstanceID
 	url      string
 	last     *client.Service // that was heard of
 	seen     chan *client.Service
@@ -73,9 +73,9 @@ func newDeployBench(b *testing.B) *deployBench {
 	d := &deployBench{api: api, url: net.serve(b, hostServer, &shelf{files: files}) + "webapp", seen: make(chan *client.Service, 1000)}
 	until(b, "the node is HEALTHY", func() bool {
 		node, err := api.Node(b.Context(), "bench")
-		return err == nil && node.Status == muster.Healthy
+		return err == nil && node.Status == model.Healthy
 	})
-	i, err := api.LaunchInstance(b.Context(), muster.LaunchInstanceInput{Type: muster.Small, Image: "minimal"})
+	i, err := api.LaunchInstance(b.Context(), model.LaunchInstanceInput{Type: model.Small, Image: "minimal"})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func newDeployBench(b *testing.B) *deployBench {
 	d.instance = i.ID
 	until(b, "the instance is RUNNING", func() bool {
 		now, err := api.Instance(b.Context(), i.ID)
-		return err == nil && now.Status == muster.Running
+		return err == nil && now.Status == model.Running
 	})
 	d.watch(b)
 	return d
@@ -98,7 +98,7 @@ func (d *deployBench) watch(b *testing.B) {
 		defer close(done)
 		defer close(d.seen)
 		_ = d.api.WatchServices(ctx, nil, client.WatchOptions{}, func(e client.Event) error { // it ends with ctx
-			if e.Type == muster.EventSynced {
+			if e.Type == model.EventSynced {
 				close(synced)
 			}
 			if e.Service != nil {
@@ -116,7 +116,7 @@ func (d *deployBench) watch(b *testing.B) {
 }
 
 // hear returns once a service is known to be as wanted.
-func (d *deployBench) hear(b *testing.B, id muster.ServiceID, ok func(*client.Service) bool) {
+func (d *deployBench) hear(b *testing.B, id model.ServiceID, ok func(*client.Service) bool) {
 	b.Helper()
 	for d.last == nil || d.last.ID != id || !ok(d.last) {
 		if d.last = <-d.seen; d.last == nil {
@@ -125,7 +125,7 @@ func (d *deployBench) hear(b *testing.B, id muster.ServiceID, ok func(*client.Se
 	}
 }
 
-func endInstance(b *testing.B, api *client.Client, id muster.InstanceID) {
+func endInstance(b *testing.B, api *client.Client, id model.InstanceID) {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	if _, err := api.TerminateInstance(ctx, id); err != nil {
@@ -134,6 +134,6 @@ func endInstance(b *testing.B, api *client.Client, id muster.InstanceID) {
 	}
 	until(b, "the instance is gone", func() bool {
 		now, err := api.Instance(ctx, id)
-		return err == nil && now.Status == muster.Terminated
+		return err == nil && now.Status == model.Terminated
 	})
 }

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/thread"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestAgent_FirstAnswerLost kills an agent whose first registration was taken, and that was not told so. The next one is the
@@ -23,7 +23,7 @@ func TestAgent_FirstAnswerLost(t *testing.T) {
 	taken := make(chan string, 1)
 	proxy := c.losing(taken)
 	api := c.client()
-	key, err := api.CreateAccessKey(t.Context(), muster.CreateAccessKeyInput{Name: "second", Role: muster.NodeAgent, Scope: &muster.KeyScope{Nodes: []string{"second"}}})
+	key, err := api.CreateAccessKey(t.Context(), model.CreateAccessKeyInput{Name: "second", Role: model.NodeAgent, Scope: &model.KeyScope{Nodes: []string{"second"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestAgent_FirstAnswerLost(t *testing.T) {
 		n, err := api.Node(t.Context(), "second")
 		return err == nil && n.Incarnation == 2
 	})
-	if n, err := api.Node(t.Context(), "second"); err != nil || string(n.UID) != uid || n.Status != muster.Healthy {
+	if n, err := api.Node(t.Context(), "second"); err != nil || string(n.UID) != uid || n.Status != model.Healthy {
 		t.Errorf("it is %+v, %v, want the uid %s", n, err, uid)
 	}
 }

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
 )
 
 // cloud is a real server and a real agent in a network namespace of their own,
@@ -63,7 +63,7 @@ func (c *cloud) startAgent() {
 	c.agent = c.begin(append([]string{"agent", "--id", "e2e", "--state-dir", filepath.Join(c.dir, "agent"), "--cpus", "8", "--memory", "8192", "--cgroup-prefix", c.netns}, c.flags...)...)
 	c.until("the node is HEALTHY", func() bool {
 		n, err := c.api.Node(c.t.Context(), "e2e")
-		return err == nil && n.Status == muster.Healthy && n.Incarnation > before
+		return err == nil && n.Status == model.Healthy && n.Incarnation > before
 	})
 }
 
@@ -148,7 +148,7 @@ func (c *cloud) launchEnding(payload ...string) shown {
 	if err := json.Unmarshal([]byte(c.muster(args...)), &out); err != nil {
 		c.t.Fatal(err)
 	}
-	return c.awaitStatus(out.ID, muster.Failed, muster.Stopped)
+	return c.awaitStatus(out.ID, model.Failed, model.Stopped)
 }
 
 func (c *cloud) until(what string, holds func() bool) {
@@ -169,10 +169,10 @@ func (c *cloud) startServer() {
 }
 
 // awaitStatus waits until an instance has one of some statuses, and returns it as the command line shows it.
-func (c *cloud) awaitStatus(id string, wanted ...muster.InstanceStatus) shown {
+func (c *cloud) awaitStatus(id string, wanted ...model.InstanceStatus) shown {
 	c.t.Helper()
 	c.until(fmt.Sprint(id, " is ", wanted), func() bool {
-		i, err := c.api.Instance(c.t.Context(), muster.InstanceID(id))
+		i, err := c.api.Instance(c.t.Context(), model.InstanceID(id))
 		return err == nil && slices.Contains(wanted, i.Status)
 	})
 	return c.show(id)

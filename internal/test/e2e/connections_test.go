@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // connectionsPause is how long TestConnections pauses in everything. When it is less than a minute, servers ask for signs
@@ -33,7 +33,7 @@ func newConnections(t *testing.T) *connections {
 		t.Setenv("MUSTER_PING_INTERVAL", "2s") // 5 s without a sign of life are the end
 	}
 	c.hosts = newLightHosts(t)
-	c.box = c.launch(c.light[0], muster.Small, muster.Running, "mkfifo /tmp/say; while :; do cat /tmp/say; done")
+	c.box = c.launch(c.light[0], model.Small, model.Running, "mkfifo /tmp/say; while :; do cat /tmp/say; done")
 	return c
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 func state(word string) (selector, text string) { return ".title .state", word }
@@ -303,7 +303,7 @@ func TestConsole_Sessions(t *testing.T) {
 		other.do(chromedp.Navigate(c.url + "/#/instances")) // it gets the session from the first tab
 		other.shows("tr", "victim Running")
 		polled := other.asked("/graphql")
-		i, err := c.api.Instance(t.Context(), muster.InstanceID(victim))
+		i, err := c.api.Instance(t.Context(), model.InstanceID(victim))
 		must(t, err)
 		began := time.Now()
 		must(t, syscall.Kill(*i.PID, syscall.SIGKILL))

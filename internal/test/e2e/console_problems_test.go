@@ -13,8 +13,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -176,13 +176,13 @@ func (c *troubled) countGreen(b *tab) {
 	for _, list := range all {
 		for _, e := range list.Edges {
 			o := e.Node
-			if o.Status == string(muster.Terminated) {
+			if o.Status == string(model.Terminated) {
 				continue
 			}
 			whole := slices.ContainsFunc(o.Conditions, func(c struct{ Object string }) bool { return c.Object == "" })
 			bad := o.Status != "RUNNING" && o.Status != "HEALTHY" || o.UnhealthyBecause != nil || whole || o.ID == mailer
 			sick[o.ID] = sick[o.ID] || bad
-			if bad && o.InstanceID != "" && o.Status != string(muster.ServiceStopped) {
+			if bad && o.InstanceID != "" && o.Status != string(model.ServiceStopped) {
 				sick[o.InstanceID] = true
 			}
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // scale is the size of a simulated cluster, and the time for which it changes.
@@ -125,8 +125,8 @@ func (c *consoleSite) churn(size scale) (stop func()) {
 			now, err := c.api.ServerInfo(c.t.Context())
 			if err == nil && float64(now.Revision-first.Revision) < changesPerSecond*time.Since(began).Seconds() {
 				// Each app loses its last replica and gets it back in turn.
-				app, replicas := muster.AppID(fmt.Sprint("app", k%size.apps)), size.replicas-1+k/size.apps%2
-				_, err = c.api.ScaleApp(c.t.Context(), muster.ScaleAppInput{ID: app, Replicas: replicas})
+				app, replicas := model.AppID(fmt.Sprint("app", k%size.apps)), size.replicas-1+k/size.apps%2
+				_, err = c.api.ScaleApp(c.t.Context(), model.ScaleAppInput{ID: app, Replicas: replicas})
 				k++
 			}
 			if err != nil {
@@ -144,7 +144,7 @@ func (c *consoleSite) churn(size scale) (stop func()) {
 			c.t.Error("that is too few")
 		}
 		for k := range size.apps {
-			_, err := c.api.ScaleApp(c.t.Context(), muster.ScaleAppInput{ID: muster.AppID(fmt.Sprint("app", k)), Replicas: size.replicas})
+			_, err := c.api.ScaleApp(c.t.Context(), model.ScaleAppInput{ID: model.AppID(fmt.Sprint("app", k)), Replicas: size.replicas})
 			must(c.t, err)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
 )
 
 // TestConsole_Servers keeps a page open while the server that it came from is killed, and removes that server.

@@ -20,10 +20,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	_ "github.com/mattn/go-sqlite3"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/load"
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -63,7 +63,7 @@ func TestServer_KilledWhileItWrites(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := muster.InstanceIDOf(int64(len(responses) + 1)); last.ID != want {
+	if want := model.InstanceIDOf(int64(len(responses) + 1)); last.ID != want {
 		t.Errorf("the next id is %s, want %s", last.ID, want)
 	}
 	seen := watched(last.Revision)
@@ -76,17 +76,17 @@ func TestServer_KilledWhileItWrites(t *testing.T) {
 	}
 }
 
-func crashNode(k int) muster.RegisterNodeInput {
-	return muster.RegisterNodeInput{
-		ID: muster.NodeID(fmt.Sprintf("n%d", k)), Hostname: "h", Addr: "127.0.0.1", Port: 1, Role: muster.Compute,
+func crashNode(k int) model.RegisterNodeInput {
+	return model.RegisterNodeInput{
+		ID: model.NodeID(fmt.Sprintf("n%d", k)), Hostname: "h", Addr: "127.0.0.1", Port: 1, Role: model.Compute,
 		CPUCount: 1024, MemoryMB: 1 << 20, Incarnation: 1, Images: []string{"minimal"},
 	}
 }
 
-func crashLaunch(requestID string) muster.LaunchInstanceInput {
-	return muster.LaunchInstanceInput{
-		Type: muster.Nano, Image: "minimal", Name: "w", RequestID: requestID,
-		Labels: muster.Map{"request": requestID}, Command: []string{"/bin/true", requestID},
+func crashLaunch(requestID string) model.LaunchInstanceInput {
+	return model.LaunchInstanceInput{
+		Type: model.Nano, Image: "minimal", Name: "w", RequestID: requestID,
+		Labels: model.Map{"request": requestID}, Command: []string{"/bin/true", requestID},
 	}
 }
 
@@ -126,7 +126,7 @@ func (s *server) insist(c *client.Client, requestID string) *client.Instance {
 		if err == nil {
 			return i
 		}
-		if muster.CodeOf(err) != muster.Unavailable {
+		if model.CodeOf(err) != model.Unavailable {
 			s.t.Errorf("launch %s: %v", requestID, err)
 			return nil
 		}
@@ -139,7 +139,7 @@ func (s *server) insist(c *client.Client, requestID string) *client.Instance {
 func checkAcknowledged(t *testing.T, c *client.Client, responses map[string]*client.Instance) {
 	t.Helper()
 	total := 0
-	ids := map[muster.InstanceID]bool{}
+	ids := map[model.InstanceID]bool{}
 	for i, err := range c.AllInstances(t.Context(), nil) {
 		if err != nil {
 			t.Fatal(err)
@@ -150,7 +150,7 @@ func checkAcknowledged(t *testing.T, c *client.Client, responses map[string]*cli
 	if total != len(responses) {
 		t.Errorf("%d instances for %d acknowledged requests", total, len(responses))
 	}
-	if !ids["i-1"] || !ids[muster.InstanceIDOf(int64(total))] {
+	if !ids["i-1"] || !ids[model.InstanceIDOf(int64(total))] {
 		t.Errorf("the ids have gaps: i-1 or i-%d is missing", total)
 	}
 	for id, before := range responses {
@@ -186,7 +186,7 @@ func (s *server) watch(clients int) func(until int64) [][]seenChange {
 			err := s.client().WatchInstances(ctx, nil, client.WatchOptions{Since: info.Cursor}, func(e client.Event) error {
 				mu.Lock()
 				defer mu.Unlock()
-				if e.Type == muster.EventChange {
+				if e.Type == model.EventChange {
 					seen[k] = append(seen[k], seenChange{e.Revision, string(e.Instance.ID), e.PreviousStatus, e.Status})
 				}
 				return nil

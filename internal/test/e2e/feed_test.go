@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -47,28 +47,28 @@ func newFed(t *testing.T, s *server, n *natsd) *fed {
 	return f
 }
 
-func entryAt(address string) muster.Registration {
-	return muster.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: address, Port: new(80), Priority: 100}
+func entryAt(address string) model.Registration {
+	return model.Registration{Cluster: "prod", Protocol: "http", Service: "web", Address: address, Port: new(80), Priority: 100}
 }
 
 // mutate registers some entries and takes some out again.
 func (f *fed) mutate() {
 	f.t.Helper()
-	var last muster.RegisterInput
+	var last model.RegisterInput
 	for k := range 10 {
 		f.next++
-		last = muster.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: fmt.Sprint("192.0.2.", f.next), Port: new(80), Priority: new(1 + k)}
+		last = model.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: fmt.Sprint("192.0.2.", f.next), Port: new(80), Priority: new(1 + k)}
 		if k%3 == 1 {
 			last.TTL = new(time.Hour)
 		}
 		if k%3 == 2 {
-			last.TTL = new(muster.RegistrationTTLForever)
+			last.TTL = new(model.RegistrationTTLForever)
 		}
 		if _, err := f.api.Register(f.t.Context(), last); err != nil {
 			f.t.Fatal(err)
 		}
 	}
-	_, err := f.api.Deregister(f.t.Context(), muster.DeregisterInput{Cluster: last.Cluster, Protocol: last.Protocol, Service: last.Service, Address: last.Address, Port: last.Port})
+	_, err := f.api.Deregister(f.t.Context(), model.DeregisterInput{Cluster: last.Cluster, Protocol: last.Protocol, Service: last.Service, Address: last.Address, Port: last.Port})
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func (f *fed) mutate() {
 // entries returns the number of own and other entries.
 func (f *fed) entries() map[bool]int {
 	f.t.Helper()
-	found, err := f.api.Registrations(f.t.Context(), muster.RegistrationFilter{}, false)
+	found, err := f.api.Registrations(f.t.Context(), model.RegistrationFilter{}, false)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func (f *fed) unreachable() bool {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	return slices.ContainsFunc(h.Conditions, func(c operations.Condition) bool { return c.Name == muster.FeedUnreachable })
+	return slices.ContainsFunc(h.Conditions, func(c operations.Condition) bool { return c.Name == model.FeedUnreachable })
 }
 
 // TestFeed_NATSElsewhere has the server publish to a NATS server that is killed, wiped and damaged.
@@ -160,8 +160,8 @@ func TestFeed_NATSElsewhere(t *testing.T) {
 // damage plants each kind of damage: the doctor finds it, and puts it right.
 func (f *fed) damage() {
 	f.t.Helper()
-	mine := muster.Registration{Cluster: "prod", Protocol: "http", Service: "db", Address: "192.0.2.250", Port: new(5432), Priority: 7, TTL: new(time.Hour)}
-	in := muster.RegisterInput{
+	mine := model.Registration{Cluster: "prod", Protocol: "http", Service: "db", Address: "192.0.2.250", Port: new(5432), Priority: 7, TTL: new(time.Hour)}
+	in := model.RegisterInput{
 		Cluster: mine.Cluster, Protocol: mine.Protocol, Service: mine.Service, Address: mine.Address, Port: mine.Port, Priority: &mine.Priority, TTL: mine.TTL,
 	}
 	if _, err := f.api.Register(f.t.Context(), in); err != nil {
@@ -202,7 +202,7 @@ func (f *fed) damage() {
 }
 
 // doctor has the terminal's doctor look at the feed.
-func (f *fed) doctor(args ...string) (found []muster.FeedFinding) {
+func (f *fed) doctor(args ...string) (found []model.FeedFinding) {
 	f.t.Helper()
 	doctor := exec.Command("muster", append([]string{"doctor", "--verify-feed", "-o", "json", "--server", f.url}, args...)...)
 	out, err := doctor.Output()

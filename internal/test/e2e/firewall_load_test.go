@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // caller requests a page from another host at a steady rate, whether or not earlier requests have been answered.
@@ -96,7 +96,7 @@ func (f *firewall) launchAndWatch(pause time.Duration) func() {
 	var all sync.WaitGroup
 	all.Go(func() {
 		err := f.api.WatchInstances(ctx, nil, client.WatchOptions{}, func(e client.Event) error {
-			if i := e.Instance; i != nil && (i.Status == muster.Stopped || i.Status == muster.Failed) {
+			if i := e.Instance; i != nil && (i.Status == model.Stopped || i.Status == model.Failed) {
 				ended <- i
 			}
 			return nil
@@ -106,7 +106,7 @@ func (f *firewall) launchAndWatch(pause time.Duration) func() {
 		}
 	})
 	all.Go(func() {
-		filter := &muster.RegistrationFilter{Cluster: "prod", Service: "web"}
+		filter := &model.RegistrationFilter{Cluster: "prod", Service: "web"}
 		err := f.api.WatchRegistrations(ctx, filter, client.WatchOptions{}, func(e client.Event) error {
 			if e.Left {
 				f.withdrawn = append(f.withdrawn, time.Now())
@@ -137,8 +137,8 @@ func (f *firewall) launchAndWatch(pause time.Duration) func() {
 func (f *firewall) launchOne(ctx context.Context, node string, ended <-chan *client.Instance) {
 	f.launching.Lock()
 	defer f.launching.Unlock()
-	i, err := f.api.LaunchInstance(ctx, muster.LaunchInstanceInput{
-		Type: muster.Nano, Image: "minimal", NodeID: &node, Command: []string{"true"},
+	i, err := f.api.LaunchInstance(ctx, model.LaunchInstanceInput{
+		Type: model.Nano, Image: "minimal", NodeID: &node, Command: []string{"true"},
 	})
 	late := time.After(time.Minute)
 	for err == nil {
@@ -151,7 +151,7 @@ func (f *firewall) launchOne(ctx context.Context, node string, ended <-chan *cli
 			if now.ID != i.ID {
 				continue
 			}
-			if now.Status == muster.Failed {
+			if now.Status == model.Failed {
 				f.t.Errorf("%s on %s has failed: %s", i.ID, node, now.StatusReason)
 			}
 			if _, err = f.api.TerminateInstance(ctx, i.ID); err == nil {

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // The flags of TestFirewall.
@@ -117,15 +117,15 @@ func TestFirewall(t *testing.T) {
 func (f *firewall) publish() {
 	f.t.Helper()
 	const page = "mkdir -p /tmp/www && echo here >/tmp/www/index.html && exec httpd -f -p 80 -h /tmp/www"
-	size := muster.Nano
+	size := model.Nano
 	var all []*client.Service
 	for _, l := range f.light {
 		id := l.id()
-		s, err := f.api.DeployService(f.t.Context(), muster.DeployServiceInput{
-			Type: &size, NodeID: &id, Name: "web", Port: 80, Publish: &muster.Published{Protocol: muster.TCP},
+		s, err := f.api.DeployService(f.t.Context(), model.DeployServiceInput{
+			Type: &size, NodeID: &id, Name: "web", Port: 80, Publish: &model.Published{Protocol: model.TCP},
 			Command:            []string{"/bin/sh", "-c", page},
-			Checks:             []muster.Check{{Name: "page", Kind: muster.HTTPCheck, Interval: muster.MinCheckInterval}},
-			RegisterWhenStable: []muster.RegistrationSpec{{Cluster: "prod", Protocol: "http"}},
+			Checks:             []model.Check{{Name: "page", Kind: model.HTTPCheck, Interval: model.MinCheckInterval}},
+			RegisterWhenStable: []model.RegistrationSpec{{Cluster: "prod", Protocol: "http"}},
 			StableFor:          time.Second,
 		})
 		if err != nil {
@@ -148,7 +148,7 @@ func (f *firewall) publish() {
 
 // registered counts the services' registration entries.
 func (f *firewall) registered() int {
-	found, err := f.api.Registrations(f.t.Context(), muster.RegistrationFilter{Cluster: "prod", Service: "web"}, false)
+	found, err := f.api.Registrations(f.t.Context(), model.RegistrationFilter{Cluster: "prod", Service: "web"}, false)
 	if err != nil {
 		return 0
 	}

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // followsWithin is the maximum time until the load balancers follow a change of health.
@@ -35,15 +35,15 @@ func newFront(t *testing.T) *front {
 // deploy deploys web services that say their names, each into a new instance, and waits until they are healthy.
 func (f *front) deploy(n *lightNode, names ...string) {
 	f.t.Helper()
-	id, size, drain := n.id(), muster.Nano, 5*time.Second
+	id, size, drain := n.id(), model.Nano, 5*time.Second
 	for _, name := range names {
 		page := fmt.Sprintf("mkdir -p /tmp/w && echo %s >/tmp/w/index.html && echo muster_test_up 1 >/tmp/w/metrics && exec httpd -f -p 8080 -h /tmp/w", name)
-		s, err := f.api.DeployService(f.t.Context(), muster.DeployServiceInput{
+		s, err := f.api.DeployService(f.t.Context(), model.DeployServiceInput{
 			Type: &size, NodeID: &id, Name: name, Command: []string{"sh", "-c", page}, Port: 8080,
-			Publish: &muster.Published{Protocol: muster.TCP}, Restart: &muster.RestartPolicy{When: muster.RestartNever},
-			Checks: []muster.Check{{Name: "web", Kind: muster.HTTPCheck, Path: "/", Interval: time.Second}}, DrainFor: &drain,
-			RegisterWhenStable: []muster.RegistrationSpec{
-				{Cluster: "prod", Protocol: "http", Service: "web", Annotations: muster.Map{"prometheus.io/scrape": "true"}},
+			Publish: &model.Published{Protocol: model.TCP}, Restart: &model.RestartPolicy{When: model.RestartNever},
+			Checks: []model.Check{{Name: "web", Kind: model.HTTPCheck, Path: "/", Interval: time.Second}}, DrainFor: &drain,
+			RegisterWhenStable: []model.RegistrationSpec{
+				{Cluster: "prod", Protocol: "http", Service: "web", Annotations: model.Map{"prometheus.io/scrape": "true"}},
 			},
 		})
 		if err != nil {
@@ -142,11 +142,11 @@ func (f *front) turned(since, name string) (at time.Time) {
 	defer cancel()
 	synced := errors.New("synced")
 	id := f.services[name].ID
-	err := f.api.WatchHealth(ctx, &muster.HealthFilter{ServiceID: &id}, client.WatchOptions{Since: since}, func(e client.Event) error {
+	err := f.api.WatchHealth(ctx, &model.HealthFilter{ServiceID: &id}, client.WatchOptions{Since: since}, func(e client.Event) error {
 		switch {
-		case e.Type == muster.EventSynced:
+		case e.Type == model.EventSynced:
 			return synced
-		case e.Type == muster.EventChange && e.Kind == muster.KindService:
+		case e.Type == model.EventChange && e.Kind == model.KindService:
 			at = e.At
 		}
 		return nil
@@ -170,7 +170,7 @@ func (f *front) pid(name string) int {
 }
 
 // leave orders the end of a service. When the load balancers are told it still serves, and it ends afterwards.
-func (f *front) leave(what, name string, order func(id muster.ServiceID, in muster.InstanceID) error, names ...string) {
+func (f *front) leave(what, name string, order func(id model.ServiceID, in model.InstanceID) error, names ...string) {
 	f.t.Helper()
 	s, pid := f.services[name], f.pid(name)
 	f.follow(what, name, func() error { return order(s.ID, s.InstanceID) }, names...)
@@ -245,38 +245,38 @@ func (f *front) restarted(name string) {
 // ordered ends one after the other in each way that there is, with an agent that is killed in between.
 func (f *front) ordered(one, two *lightNode) {
 	ctx := f.t.Context()
-	f.leave("a service is stopped", "a", func(id muster.ServiceID, _ muster.InstanceID) error {
+	f.leave("a service is stopped", "a", func(id model.ServiceID, _ model.InstanceID) error {
 		_, err := f.api.StopService(ctx, id)
 		return err
 	}, "b", "c", "d", "e")
-	f.leave("a service is restarted", "d", func(id muster.ServiceID, _ muster.InstanceID) error {
+	f.leave("a service is restarted", "d", func(id model.ServiceID, _ model.InstanceID) error {
 		_, err := f.api.RestartService(ctx, id)
 		return err
 	}, "b", "c", "e")
 	f.restarted("d")
 	f.serve("b", "c", "d", "e")
-	f.leave("an instance is restarted", "e", func(_ muster.ServiceID, in muster.InstanceID) error {
+	f.leave("an instance is restarted", "e", func(_ model.ServiceID, in model.InstanceID) error {
 		_, err := f.api.RestartInstance(ctx, in)
 		return err
 	}, "b", "c", "d")
 	f.restarted("e")
 	f.serve("b", "c", "d", "e")
-	f.leave("an instance is stopped", "b", func(_ muster.ServiceID, in muster.InstanceID) error {
+	f.leave("an instance is stopped", "b", func(_ model.ServiceID, in model.InstanceID) error {
 		_, err := f.api.StopInstance(ctx, in)
 		return err
 	}, "c", "d", "e")
 	two.killed(f.t) // it drains what the one before it began to
-	f.leave("an instance is terminated", "c", func(_ muster.ServiceID, in muster.InstanceID) error {
+	f.leave("an instance is terminated", "c", func(_ model.ServiceID, in model.InstanceID) error {
 		_, err := f.api.TerminateInstance(ctx, in)
 		return err
 	}, "d", "e")
 	f.follow("a service is deployed", "f", func() error { f.deploy(two, "f"); return nil }, "d", "e", "f")
 	f.answered("d", "e", "f")
-	f.leave("a node is drained", "e", func(muster.ServiceID, muster.InstanceID) error {
-		_, err := f.api.DrainNode(ctx, muster.DrainNodeInput{ID: one.id(), Deadline: new(time.Duration)})
+	f.leave("a node is drained", "e", func(model.ServiceID, model.InstanceID) error {
+		_, err := f.api.DrainNode(ctx, model.DrainNodeInput{ID: one.id(), Deadline: new(time.Duration)})
 		return err
 	}, "d", "f")
-	f.leave("a service is removed", "f", func(id muster.ServiceID, _ muster.InstanceID) error {
+	f.leave("a service is removed", "f", func(id model.ServiceID, _ model.InstanceID) error {
 		_, err := f.api.RemoveService(ctx, id)
 		return err
 	}, "d")
@@ -324,7 +324,7 @@ func (f *front) agentStartsAgain() {
 	}
 	// A change that comes after all that.
 	port := 1
-	last := muster.RegisterInput{Cluster: "test", Protocol: "tcp", Service: "last", Address: "192.0.2.1", Port: &port}
+	last := model.RegisterInput{Cluster: "test", Protocol: "tcp", Service: "last", Address: "192.0.2.1", Port: &port}
 	if _, err := f.api.Register(f.t.Context(), last); err != nil {
 		f.t.Fatal(err)
 	}

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -47,7 +47,7 @@ func (l *lightNode) credentials(t *testing.T) *agent.Credentials {
 // viewer makes a key that reads.
 func (h *hosts) viewer(name string) string {
 	h.t.Helper()
-	made, err := h.api.CreateAccessKey(h.t.Context(), muster.CreateAccessKeyInput{Name: name, Role: muster.Viewer})
+	made, err := h.api.CreateAccessKey(h.t.Context(), model.CreateAccessKeyInput{Name: name, Role: model.Viewer})
 	if err != nil || made.Text == nil {
 		h.t.Fatal("no key", err)
 	}
@@ -109,7 +109,7 @@ func (h *hosts) keyReplaced(t *testing.T, i *client.Instance) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	made, err := h.api.RotateAccessKey(t.Context(), muster.KeyID(key.ID), 2*time.Second)
+	made, err := h.api.RotateAccessKey(t.Context(), model.KeyID(key.ID), 2*time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,13 +121,13 @@ func (h *hosts) keyReplaced(t *testing.T, i *client.Instance) {
 	if again := h.await(l, node.Incarnation+1); again.UID != node.UID || l.credentials(t).Key() != made.Text {
 		t.Errorf("it is node %s, was %s", again.UID, node.UID)
 	}
-	if now, err := h.api.Instance(t.Context(), i.ID); err != nil || now.Status != muster.Running || now.PID == nil || *now.PID != *i.PID {
+	if now, err := h.api.Instance(t.Context(), i.ID); err != nil || now.Status != model.Running || now.PID == nil || *now.PID != *i.PID {
 		t.Errorf("the instance is %+v, %v", now, err)
 	}
 	thief := h.from(1, had.Key(), had.Trust())
 	until(t, "the key that it had opens nothing", func() bool {
 		_, err := thief.Assignments(t.Context(), node.UID, node.Incarnation+1)
-		return muster.CodeOf(err) == muster.Unauthenticated
+		return model.CodeOf(err) == model.Unauthenticated
 	})
 	h.beatOn(t, 2)
 }
@@ -147,7 +147,7 @@ func (h *hosts) keyRevoked(t *testing.T) {
 	said := h.saidBy(t)
 	h.mustCLI("key", "revoke", key.ID)
 	revoked := time.Now()
-	if _, err := thief.Heartbeat(t.Context(), muster.HeartbeatInput{UID: node.UID, Incarnation: node.Incarnation}); muster.CodeOf(err) != muster.Unauthenticated || !strings.Contains(err.Error(), key.ID+" (node light2) was revoked") {
+	if _, err := thief.Heartbeat(t.Context(), model.HeartbeatInput{UID: node.UID, Incarnation: node.Incarnation}); model.CodeOf(err) != model.Unauthenticated || !strings.Contains(err.Error(), key.ID+" (node light2) was revoked") {
 		t.Errorf("a beat right after it: %v", err)
 	}
 	until(t, "its stream has ended", func() bool {
@@ -171,7 +171,7 @@ func (h *hosts) keyRevoked(t *testing.T) {
 	if again := h.await(l, 1); again.UID == node.UID || l.credentials(t).Key() == had.Key() {
 		t.Errorf("it is %s again, by its old key", again.UID)
 	}
-	h.launch(l, muster.Nano, muster.Stopped, "true")
+	h.launch(l, model.Nano, model.Stopped, "true")
 }
 
 // saidBy returns what agents and server have said since, whenever it is called.

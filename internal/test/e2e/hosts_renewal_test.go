@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/keyfile"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -74,7 +74,7 @@ func lookOn(t *testing.T, api *client.Client) *onlooker {
 			t.Errorf("the watch ended: %v", err)
 		}
 	})
-	f.await(t, "the present state", func(e client.Event) bool { return e.Type == muster.EventSynced })
+	f.await(t, "the present state", func(e client.Event) bool { return e.Type == model.EventSynced })
 	return f
 }
 
@@ -109,13 +109,13 @@ func (h *hosts) authorityReplaced(t *testing.T) {
 		watches = append(watches, lookOn(t, h.from(2, key, pinned))) // a new connection goes by the pin, too
 	}
 	for _, n := range h.nodes() { // each nudge is a connection by the newest authority, to an agent of the first one
-		h.launch(n, muster.Nano, muster.Stopped, "true")
+		h.launch(n, model.Nano, model.Stopped, "true")
 	}
 	_, after := h.scrape(1, key)
 	if sent, lost := after["muster_server_nudges_total"]-before["muster_server_nudges_total"], after["muster_server_nudges_failed_total"]-before["muster_server_nudges_failed_total"]; sent < 3 || lost != 0 {
 		t.Errorf("%v nudges were taken, %v got lost", sent, lost)
 	}
-	if _, err := h.api.LabelNode(t.Context(), muster.LabelInput{ID: "heavy", Set: muster.Map{"authority": "third"}}); err != nil {
+	if _, err := h.api.LabelNode(t.Context(), model.LabelInput{ID: "heavy", Set: model.Map{"authority": "third"}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, w := range watches {
@@ -147,7 +147,7 @@ func (h *hosts) certificateRenewed(t *testing.T) {
 	})
 	h.beatOn(t, 2)
 	_, before := h.scrape(1, h.viewer("scraper"))
-	h.launch(l, muster.Nano, muster.Stopped, "true") // its port presents the new one
+	h.launch(l, model.Nano, model.Stopped, "true") // its port presents the new one
 	if _, after := h.scrape(1, h.viewer("scraper")); after["muster_server_nudges_total"] == before["muster_server_nudges_total"] {
 		t.Error("it took no nudge")
 	}

@@ -6,15 +6,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
 // subject is a node that calls are about.
 type subject struct {
 	id          string
-	uid         muster.NodeUID
+	uid         model.NodeUID
 	incarnation int64
 }
 
@@ -22,7 +22,7 @@ type subject struct {
 func ofAgents() map[string]func(context.Context, *client.Client, subject) error {
 	return map[string]func(context.Context, *client.Client, subject) error{
 		"a beat": func(ctx context.Context, c *client.Client, s subject) error {
-			_, err := c.Heartbeat(ctx, muster.HeartbeatInput{UID: s.uid, Incarnation: s.incarnation})
+			_, err := c.Heartbeat(ctx, model.HeartbeatInput{UID: s.uid, Incarnation: s.incarnation})
 			return err
 		},
 		"its assignments": func(ctx context.Context, c *client.Client, s subject) error {
@@ -34,7 +34,7 @@ func ofAgents() map[string]func(context.Context, *client.Client, subject) error 
 			return err
 		},
 		"an answer": func(ctx context.Context, c *client.Client, s subject) error {
-			_, err := c.AnswerAgentRequest(ctx, muster.AgentAnswerInput{UID: s.uid, Incarnation: s.incarnation, ID: 1})
+			_, err := c.AnswerAgentRequest(ctx, model.AgentAnswerInput{UID: s.uid, Incarnation: s.incarnation, ID: 1})
 			return err
 		},
 	}
@@ -43,10 +43,10 @@ func ofAgents() map[string]func(context.Context, *client.Client, subject) error 
 // beyond is what a stolen key is tried for on another node, apart from ofAgents: on the node's own it would get in
 // the way of the agent.
 func beyond() map[string]func(context.Context, *client.Client, subject) error {
-	register := func(ctx context.Context, c *client.Client, s subject, uid *muster.NodeUID) error {
-		_, err := c.RegisterNode(ctx, muster.RegisterNodeInput{
-			ID: muster.NodeID(s.id), UID: uid, Hostname: s.id, Addr: addressOf(2), Port: 8080, Incarnation: s.incarnation + 1, Role: muster.Compute,
-			CPUCount: 1, MemoryMB: 128, Images: []string{}, Instances: []muster.InstanceReportInput{},
+	register := func(ctx context.Context, c *client.Client, s subject, uid *model.NodeUID) error {
+		_, err := c.RegisterNode(ctx, model.RegisterNodeInput{
+			ID: model.NodeID(s.id), UID: uid, Hostname: s.id, Addr: addressOf(2), Port: 8080, Incarnation: s.incarnation + 1, Role: model.Compute,
+			CPUCount: 1, MemoryMB: 128, Images: []string{}, Instances: []model.InstanceReportInput{},
 		})
 		return err
 	}
@@ -54,10 +54,10 @@ func beyond() map[string]func(context.Context, *client.Client, subject) error {
 		"a registration":  func(ctx context.Context, c *client.Client, s subject) error { return register(ctx, c, s, &s.uid) },
 		"one by the name": func(ctx context.Context, c *client.Client, s subject) error { return register(ctx, c, s, nil) },
 		"what it is asked for": func(ctx context.Context, c *client.Client, s subject) error {
-			return c.AgentRequests(ctx, s.uid, s.incarnation, func(muster.AgentRequest) {})
+			return c.AgentRequests(ctx, s.uid, s.incarnation, func(model.AgentRequest) {})
 		},
 		"a report": func(ctx context.Context, c *client.Client, s subject) error {
-			_, err := c.ReportInstances(ctx, muster.ReportInstancesInput{UID: s.uid, Incarnation: s.incarnation, Sequence: 1 << 40})
+			_, err := c.ReportInstances(ctx, model.ReportInstancesInput{UID: s.uid, Incarnation: s.incarnation, Sequence: 1 << 40})
 			return err
 		},
 	}
@@ -65,7 +65,7 @@ func beyond() map[string]func(context.Context, *client.Client, subject) error {
 
 // ofPeople are the calls for the roles VIEWER, OPERATOR and ADMIN.
 func ofPeople(web *client.Instance) map[string]func(context.Context, *client.Client) error {
-	page := muster.PageInput{}
+	page := model.PageInput{}
 	return map[string]func(context.Context, *client.Client) error{
 		"nodes":     func(ctx context.Context, c *client.Client) error { _, err := c.Nodes(ctx, nil, page); return err },
 		"a node":    func(ctx context.Context, c *client.Client) error { _, err := c.Node(ctx, "heavy"); return err },
@@ -85,10 +85,10 @@ func ofPeople(web *client.Instance) map[string]func(context.Context, *client.Cli
 			return c.WatchHealth(ctx, nil, client.WatchOptions{}, func(client.Event) error { return nil })
 		},
 		"a log": func(ctx context.Context, c *client.Client) error {
-			return c.InstanceLogs(ctx, web.ID, client.LogOptions{}, func(muster.LogPiece) error { return nil })
+			return c.InstanceLogs(ctx, web.ID, client.LogOptions{}, func(model.LogPiece) error { return nil })
 		},
 		"a launch": func(ctx context.Context, c *client.Client) error {
-			_, err := c.LaunchInstance(ctx, muster.LaunchInstanceInput{Type: muster.Nano, Image: "minimal"})
+			_, err := c.LaunchInstance(ctx, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal"})
 			return err
 		},
 		"a termination": func(ctx context.Context, c *client.Client) error {
@@ -96,7 +96,7 @@ func ofPeople(web *client.Instance) map[string]func(context.Context, *client.Cli
 			return err
 		},
 		"an invitation": func(ctx context.Context, c *client.Client) error {
-			_, err := c.CreateJoinToken(ctx, muster.CreateJoinTokenInput{})
+			_, err := c.CreateJoinToken(ctx, model.CreateJoinTokenInput{})
 			return err
 		},
 	}
@@ -109,7 +109,7 @@ func (h *hosts) keyStolen(t *testing.T) {
 	victim, other := h.await(h.light[0], 1), h.await(h.heavy, 1)
 	stolen := h.light[0].credentials(t)
 	thief := h.from(2, stolen.Key(), stolen.Trust())
-	web := h.launch(h.heavy, muster.Nano, muster.Running, "exec sleep 600")
+	web := h.launch(h.heavy, model.Nano, model.Running, "exec sleep 600")
 	before, err := h.api.ServerInfo(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -118,21 +118,21 @@ func (h *hosts) keyStolen(t *testing.T) {
 		if err := call(t.Context(), thief, subjectOf(victim)); err != nil {
 			t.Errorf("%s of its own node: %v", what, err) // else the refusals say nothing
 		}
-		if err := call(t.Context(), thief, subjectOf(other)); muster.CodeOf(err) != muster.Forbidden {
+		if err := call(t.Context(), thief, subjectOf(other)); model.CodeOf(err) != model.Forbidden {
 			t.Errorf("%s of another node: %v", what, err)
 		}
 	}
 	for what, call := range beyond() {
-		if err := call(t.Context(), thief, subjectOf(other)); muster.CodeOf(err) != muster.Forbidden {
+		if err := call(t.Context(), thief, subjectOf(other)); model.CodeOf(err) != model.Forbidden {
 			t.Errorf("%s of another node: %v", what, err)
 		}
 	}
 	// Its own node is asked whether it is still there, and is.
-	if err := beyond()["a registration"](t.Context(), thief, subjectOf(victim)); muster.CodeOf(err) != muster.DuplicateIdentity {
+	if err := beyond()["a registration"](t.Context(), thief, subjectOf(victim)); model.CodeOf(err) != model.DuplicateIdentity {
 		t.Errorf("a registration in the place of its own node: %v", err)
 	}
 	for what, call := range ofPeople(web) {
-		if err := call(t.Context(), thief); muster.CodeOf(err) != muster.Forbidden {
+		if err := call(t.Context(), thief); model.CodeOf(err) != model.Forbidden {
 			t.Errorf("%s: %v", what, err)
 		}
 	}

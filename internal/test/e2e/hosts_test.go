@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // hosts are a server and three nodes on one switch: two light ones, whose agents launch directly in network namespaces
@@ -117,7 +117,7 @@ func (h *hosts) startLight() {
 // invite returns what one machine joins by.
 func (h *hosts) invite() string {
 	h.t.Helper()
-	made, err := h.api.CreateJoinToken(h.t.Context(), muster.CreateJoinTokenInput{})
+	made, err := h.api.CreateJoinToken(h.t.Context(), model.CreateJoinTokenInput{})
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -142,21 +142,21 @@ func (h *hosts) await(n hostNode, incarnation int64) *client.Node {
 	until(h.t, fmt.Sprintf("node %s is HEALTHY with start %d of its agent", n.id(), incarnation), func() bool {
 		var err error
 		node, err = h.api.Node(h.t.Context(), n.id())
-		return err == nil && node.Status == muster.Healthy && node.Incarnation >= incarnation
+		return err == nil && node.Status == model.Healthy && node.Incarnation >= incarnation
 	})
 	return node
 }
 
 // launch launches on a node and waits for a status.
-func (h *hosts) launch(n hostNode, size muster.InstanceType, want muster.InstanceStatus, script string) *client.Instance {
+func (h *hosts) launch(n hostNode, size model.InstanceType, want model.InstanceStatus, script string) *client.Instance {
 	h.t.Helper()
 	return h.settle(h.begin(n, size, script), want)
 }
 
-func (h *hosts) begin(n hostNode, size muster.InstanceType, script string) *client.Instance {
+func (h *hosts) begin(n hostNode, size model.InstanceType, script string) *client.Instance {
 	h.t.Helper()
 	id := n.id()
-	in := muster.LaunchInstanceInput{Type: size, Name: "on-" + id, Image: "minimal", NodeID: &id, Command: []string{"/bin/sh", "-c", script}}
+	in := model.LaunchInstanceInput{Type: size, Name: "on-" + id, Image: "minimal", NodeID: &id, Command: []string{"/bin/sh", "-c", script}}
 	i, err := h.api.LaunchInstance(h.t.Context(), in)
 	if err != nil {
 		h.t.Fatal(err)
@@ -164,7 +164,7 @@ func (h *hosts) begin(n hostNode, size muster.InstanceType, script string) *clie
 	return i
 }
 
-func (h *hosts) settle(i *client.Instance, want muster.InstanceStatus) *client.Instance {
+func (h *hosts) settle(i *client.Instance, want model.InstanceStatus) *client.Instance {
 	h.t.Helper()
 	until(h.t, fmt.Sprintf("%s is %s", i.ID, want), func() bool {
 		now, err := h.api.Instance(h.t.Context(), i.ID)
@@ -172,7 +172,7 @@ func (h *hosts) settle(i *client.Instance, want muster.InstanceStatus) *client.I
 			return false
 		}
 		i = now
-		if i.Status == muster.Failed && want != muster.Failed {
+		if i.Status == model.Failed && want != model.Failed {
 			h.t.Fatalf("%s on %s has failed: %s", i.ID, i.Node.ID, i.StatusReason)
 		}
 		return i.Status == want
@@ -222,12 +222,12 @@ func (h *hosts) terminateAll(ctx context.Context) {
 			h.t.Errorf("list what to terminate: %v", err)
 			return
 		}
-		if _, err := h.api.TerminateInstance(ctx, i.ID); err != nil && i.Status != muster.Terminated {
+		if _, err := h.api.TerminateInstance(ctx, i.ID); err != nil && i.Status != model.Terminated {
 			h.t.Error(err)
 		}
 	}
 	for ctx.Err() == nil {
-		all, err := h.api.Instances(ctx, &muster.InstanceFilter{Status: []muster.InstanceStatus{muster.Terminating}}, muster.PageInput{})
+		all, err := h.api.Instances(ctx, &model.InstanceFilter{Status: []model.InstanceStatus{model.Terminating}}, model.PageInput{})
 		if err == nil && len(all.Edges) == 0 {
 			return
 		}

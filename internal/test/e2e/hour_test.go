@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/deploy"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry"
 	"github.com/muster-cloud/muster/registry/store"
 	"github.com/muster-cloud/muster/registry/watch"
@@ -25,8 +25,8 @@ type quietHour struct {
 	host     *drivertest.Host
 	services *deploy.Manager
 	news     chan struct{}
-	instance *muster.Instance
-	node     *muster.Node
+	instance *model.Instance
+	node     *model.Node
 	runs     atomic.Int64 // of the check
 	sequence int64
 }
@@ -36,8 +36,8 @@ type idle struct{}
 
 func (idle) Nudge(context.Context, registry.Nudge) error { return nil }
 
-func (idle) Identify(context.Context, *muster.Node) (muster.NodeUID, int64, error) {
-	return "", 0, muster.Errorf(muster.Unavailable, "no server answers")
+func (idle) Identify(context.Context, *model.Node) (model.NodeUID, int64, error) {
+	return "", 0, model.Errorf(model.Unavailable, "no server answers")
 }
 
 func newQuietHour(t *testing.T, ctx context.Context) *quietHour {
@@ -66,14 +66,14 @@ func newQuietHour(t *testing.T, ctx context.Context) *quietHour {
 // launch has an instance run on the node.
 func (q *quietHour) launch(ctx context.Context) {
 	q.t.Helper()
-	joined, err := q.RegisterNode(ctx, muster.RegisterNodeInput{
-		ID: "n1", Hostname: "n1", Addr: "127.0.0.1", Port: 8080, Role: muster.Compute, CPUCount: 4, MemoryMB: 4096, Incarnation: 1, Images: []string{"minimal"},
+	joined, err := q.RegisterNode(ctx, model.RegisterNodeInput{
+		ID: "n1", Hostname: "n1", Addr: "127.0.0.1", Port: 8080, Role: model.Compute, CPUCount: 4, MemoryMB: 4096, Incarnation: 1, Images: []string{"minimal"},
 	})
 	if err != nil {
 		q.t.Fatal(err)
 	}
 	q.node = joined.Node
-	if q.instance, _, err = q.LaunchInstance(ctx, muster.LaunchInstanceInput{Type: muster.Nano, Image: "minimal"}); err != nil {
+	if q.instance, _, err = q.LaunchInstance(ctx, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal"}); err != nil {
 		q.t.Fatal(err)
 	}
 	_, err = drivertest.NewFake(q.host).Launch(ctx, driver.Spec{
@@ -88,7 +88,7 @@ func (q *quietHour) launch(ctx context.Context) {
 // report does what an agent does: it beats, fetches what is desired, and tells how it is.
 func (q *quietHour) report(ctx context.Context) {
 	q.t.Helper()
-	if _, err := q.Heartbeat(ctx, muster.HeartbeatInput{UID: q.node.UID, Incarnation: 1}); err != nil {
+	if _, err := q.Heartbeat(ctx, model.HeartbeatInput{UID: q.node.UID, Incarnation: 1}); err != nil {
 		q.t.Fatal(err)
 	}
 	assigned, err := q.Assignments(ctx, q.node.UID, 1)
@@ -99,10 +99,10 @@ func (q *quietHour) report(ctx context.Context) {
 		q.services.Want([]deploy.Machine{{Name: a.Machine, Running: true, Services: a.Services}})
 	}
 	q.sequence++
-	_, _, err = q.ReportInstances(ctx, muster.ReportInstancesInput{
+	_, _, err = q.ReportInstances(ctx, model.ReportInstancesInput{
 		UID: q.node.UID, Incarnation: 1, Sequence: q.sequence, Epoch: assigned.Epoch, AppliedRevision: assigned.DesiredRevision,
-		Instances: []muster.InstanceReportInput{{
-			Machine: q.instance.Machine, Epoch: assigned.Epoch, ID: q.instance.ID, Generation: q.instance.Generation, Status: muster.Running,
+		Instances: []model.InstanceReportInput{{
+			Machine: q.instance.Machine, Epoch: assigned.Epoch, ID: q.instance.ID, Generation: q.instance.Generation, Status: model.Running,
 			Services: q.services.Reports(q.instance.Machine),
 		}},
 	})
@@ -141,15 +141,15 @@ func TestServices_AnHourOfOutput(t *testing.T) {
 			}
 		}()
 		q.launch(ctx)
-		s, _, err := q.DeployService(ctx, muster.DeployServiceInput{
+		s, _, err := q.DeployService(ctx, model.DeployServiceInput{
 			InstanceID: &q.instance.ID, Name: "web", Command: []string{"httpd"},
-			Checks: []muster.Check{{Name: "users", Kind: muster.ExecCheck, Command: []string{"plugin"}, Interval: time.Second}},
+			Checks: []model.Check{{Name: "users", Kind: model.ExecCheck, Command: []string{"plugin"}, Interval: time.Second}},
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		q.pass(ctx, time.Minute)
-		if got := q.Service(s.ID); got.Status != muster.ServiceRunning || q.ServiceHealth(got) != muster.HealthOK {
+		if got := q.Service(s.ID); got.Status != model.ServiceRunning || q.ServiceHealth(got) != model.HealthOK {
 			t.Fatalf("it is %+v", got)
 		}
 		before, reports, runs := q.ServerInfo().Revision, q.sequence, q.runs.Load()

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster/internal/testhost"
+	"github.com/muster-cloud/muster/internal/test/testhost"
 )
 
 // The images of a server: on its node, through a whole life.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // newcomer is an agent that is joining.
@@ -60,9 +60,9 @@ func TestJoin_ByTwoAtOnce(t *testing.T) {
 	}
 	until(t, "the other one is HEALTHY", func() bool {
 		node, err := api.Node(t.Context(), both[winner])
-		return err == nil && node.Status == muster.Healthy
+		return err == nil && node.Status == model.Healthy
 	})
-	if _, err := api.Node(t.Context(), both[loser]); muster.CodeOf(err) != muster.NotFound {
+	if _, err := api.Node(t.Context(), both[loser]); model.CodeOf(err) != model.NotFound {
 		t.Errorf("the one that is not in: %v", err)
 	}
 	_ = winner.process.Process.Signal(syscall.SIGTERM)
@@ -76,8 +76,8 @@ func TestJoin_Refuses(t *testing.T) {
 	g := newGated(t)
 	api := g.serve(hostServer)
 	const at = "@10.77.0.1"
-	second, id := time.Second, func(text string) muster.TokenID { return muster.TokenID(strings.Split(text, "_")[1]) }
-	short, err := api.CreateJoinToken(t.Context(), muster.CreateJoinTokenInput{TTL: &second})
+	second, id := time.Second, func(text string) model.TokenID { return model.TokenID(strings.Split(text, "_")[1]) }
+	short, err := api.CreateJoinToken(t.Context(), model.CreateJoinTokenInput{TTL: &second})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestJoin_Refuses(t *testing.T) {
 	if _, err := api.RevokeJoinToken(t.Context(), id(revoked)); err != nil {
 		t.Fatal(err)
 	}
-	viewer, err := api.CreateAccessKey(t.Context(), muster.CreateAccessKeyInput{Name: "v", Role: muster.Viewer})
+	viewer, err := api.CreateAccessKey(t.Context(), model.CreateAccessKeyInput{Name: "v", Role: model.Viewer})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +105,7 @@ func TestJoin_Refuses(t *testing.T) {
 			t.Errorf("%s: it says %q, want %q in it", name, said, c.want)
 		}
 	}
-	if nodes, err := api.Nodes(t.Context(), nil, muster.PageInput{}); err != nil || len(nodes.Edges) != 0 {
+	if nodes, err := api.Nodes(t.Context(), nil, model.PageInput{}); err != nil || len(nodes.Edges) != 0 {
 		t.Errorf("a machine joined: %v, %v", nodes, err)
 	}
 	if _, err := os.Stat(filepath.Join(g.dir, "agent1", "joined.json")); !errors.Is(err, fs.ErrNotExist) {
@@ -139,7 +139,7 @@ func (g *gated) keysInTheOpen(t *testing.T, api *client.Client, join string) {
 		t.Errorf("at another server it says %q", said)
 	}
 	refused := true
-	if heard, err := other.AuditLog(t.Context(), &muster.AuditFilter{Refused: &refused}, muster.PageInput{}); err != nil || len(heard.Edges) != 0 {
+	if heard, err := other.AuditLog(t.Context(), &model.AuditFilter{Refused: &refused}, model.PageInput{}); err != nil || len(heard.Edges) != 0 {
 		t.Errorf("that was heard: %+v, %v", heard, err)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // gated is a server that requires keys, on a separate network, with its clients.
@@ -62,7 +62,7 @@ func (g *gated) serve(k int) *client.Client {
 
 func (g *gated) token(api *client.Client) string {
 	g.t.Helper()
-	made, err := api.CreateJoinToken(g.t.Context(), muster.CreateJoinTokenInput{})
+	made, err := api.CreateJoinToken(g.t.Context(), model.CreateJoinTokenInput{})
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func (g *gated) awaitStart(api *client.Client, k int, incarnation int64) *client
 	until(g.t, fmt.Sprintf("start %d of node %d is HEALTHY", incarnation, k), func() bool {
 		var err error
 		node, err = api.Node(g.t.Context(), fmt.Sprint("node", k))
-		return err == nil && node.Status == muster.Healthy && node.Incarnation == incarnation
+		return err == nil && node.Status == model.Healthy && node.Incarnation == incarnation
 	})
 	return node
 }
@@ -204,7 +204,7 @@ func TestJoin_SomebodyInBetween(t *testing.T) {
 		t.Errorf("it is told %q", said)
 	}
 	refused := true
-	heard, err := other.AuditLog(t.Context(), &muster.AuditFilter{Refused: &refused}, muster.PageInput{})
+	heard, err := other.AuditLog(t.Context(), &model.AuditFilter{Refused: &refused}, model.PageInput{})
 	if err != nil || len(heard.Edges) != 0 {
 		t.Errorf("it was heard: %+v, %v", heard, err)
 	}

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // step runs a step during which no visitor may see an error.
@@ -42,8 +42,8 @@ func (j *journey) runStep(name string, do func(), mayFail bool) {
 
 // checkProject checks that a project runs, takes writes, and has all of its acknowledged rows and none of the other's.
 func (j *journey) checkProject(p *project) {
-	j.awaitApp(p.db, muster.AppRunning)
-	j.awaitApp(p.web, muster.AppRunning)
+	j.awaitApp(p.db, model.AppRunning)
+	j.awaitApp(p.web, model.AppRunning)
 	before := len(p.visitors.acknowledged())
 	until(j.t, p.name+" takes writes", func() bool { return len(p.visitors.acknowledged()) >= before+4 })
 	want, hosts := p.visitors.acknowledged(), j.hostsOf(p.web)

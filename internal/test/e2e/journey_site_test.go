@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
-	"github.com/muster-cloud/muster/internal/testhost"
+	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/model"
 )
 
 // laptop is the number of the host from which the user and the visitors connect.
@@ -67,7 +67,7 @@ func newJourney(t *testing.T) *journey {
 	t.Setenv("MUSTER_CA", data+"/ca/ca.crt")
 	t.Setenv("MUSTER_KEY", firstKey(t, data))
 	j.connect()
-	token, err := j.api.CreateJoinToken(t.Context(), muster.CreateJoinTokenInput{})
+	token, err := j.api.CreateJoinToken(t.Context(), model.CreateJoinTokenInput{})
 	check(t, err)
 	j.second.join = token.Text + "@" + addressOf(j.first.number)
 	j.startUnits(j.second)
@@ -115,7 +115,7 @@ func (j *journey) awaitAgent(m *machine) {
 	boot := strings.TrimSpace(m.Run(j.t, "cat", "/proc/sys/kernel/random/boot_id"))
 	until(j.t, m.name+" is HEALTHY", func() bool {
 		n, err := j.api.Node(j.t.Context(), m.name)
-		return err == nil && n.Status == muster.Healthy && n.BootID == boot
+		return err == nil && n.Status == model.Healthy && n.BootID == boot
 	})
 }
 
@@ -176,17 +176,17 @@ func (j *journey) volumeOf(p *project) string {
 
 func (j *journey) projects() []*project { return []*project{j.shop, j.blog} }
 
-func (j *journey) awaitApp(app string, status muster.AppStatus) {
+func (j *journey) awaitApp(app string, status model.AppStatus) {
 	j.t.Helper()
 	until(j.t, fmt.Sprint(app, " is ", status), func() bool {
-		o, err := j.api.App(j.t.Context(), muster.AppID(app))
+		o, err := j.api.App(j.t.Context(), model.AppID(app))
 		return err == nil && o.Status == status
 	})
 }
 
 func (j *journey) replicas(app string) []*client.Service {
 	j.t.Helper()
-	services, err := j.api.AppServices(j.t.Context(), muster.AppID(app))
+	services, err := j.api.AppServices(j.t.Context(), model.AppID(app))
 	check(j.t, err)
 	return services
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestJourney is a user's month on two machines, with default sizes, ports and names, and short timers. Two projects
@@ -39,13 +39,13 @@ func (j *journey) deployProjects() {
 		j.muster("deploy", p.db, "--image", "postgres", "--publish", p.dbPort, "--stable-for", "1s")
 	}
 	for _, p := range j.projects() {
-		j.awaitApp(p.db, muster.AppRunning)
+		j.awaitApp(p.db, model.AppRunning)
 		j.muster("deploy", p.web, "--image", "guestbook", "--replicas", "2", "--publish", p.webPort,
 			"--env", "PROJECT="+p.name, "--env", "VERSION="+p.version, "--env", "DB="+j.databaseAddress(p),
 			"--before-deploy", "/guestbook migrate", "--stable-for", "1s", "--drain-for", "1s")
 	}
 	for _, p := range j.projects() {
-		j.awaitApp(p.web, muster.AppRunning)
+		j.awaitApp(p.web, model.AppRunning)
 		j.startVisitors(p)
 	}
 }
@@ -125,7 +125,7 @@ func (j *journey) bootWithoutDisk() {
 func (j *journey) loseSecondHost() {
 	p := j.projectWithDatabaseOn(j.second)
 	j.lose(j.second)
-	j.awaitApp(p.db, muster.AppDegraded)
+	j.awaitApp(p.db, model.AppDegraded)
 	why, _ := j.try("why", p.db)
 	says(j.t, why, "muster app recover "+p.db)
 	p.visitors.forgetAfter(p.backedUp)

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // keeper is the agent of one node, and the people who use the node. It does one
@@ -17,7 +17,7 @@ type keeper struct {
 	client *client.Client
 	oracle *oracle
 	name   string
-	uid    muster.NodeUID
+	uid    model.NodeUID
 	epoch  string
 
 	live     []*client.Instance // the oldest first
@@ -39,7 +39,7 @@ func (s *server) join(o *oracle, k int) *keeper {
 	if k%2 == 1 {
 		half = "odd"
 	}
-	input.Labels = muster.Map{"half": half, "name": string(input.ID)}
+	input.Labels = model.Map{"half": half, "name": string(input.ID)}
 	joined, err := c.RegisterNode(s.t.Context(), input)
 	if err != nil {
 		s.t.Fatal(err)
@@ -54,7 +54,7 @@ func (k *keeper) insist(ctx context.Context, what string, call func() error) {
 		if err == nil {
 			return
 		}
-		if muster.CodeOf(err) != muster.Unavailable {
+		if model.CodeOf(err) != model.Unavailable {
 			k.t.Errorf("%s on %s: %v", what, k.name, err)
 			return
 		}
@@ -95,7 +95,7 @@ func (k *keeper) run(ctx context.Context, stop chan struct{}) {
 func (k *keeper) launch(ctx context.Context) {
 	k.launched++
 	input := crashLaunch(fmt.Sprintf("%s-%d", k.name, k.launched))
-	input.NodeSelector = muster.Map{"name": k.name}
+	input.NodeSelector = model.Map{"name": k.name}
 	input.Queue = true
 	k.insist(ctx, "launch", func() error {
 		i, err := k.client.LaunchInstance(ctx, input)
@@ -124,23 +124,23 @@ func (k *keeper) terminate(ctx context.Context) {
 func (k *keeper) report(ctx context.Context) {
 	k.sequence++
 	k.insist(ctx, "beat", func() error { // an agent gives back the epoch that it was told last
-		beat, err := k.client.Heartbeat(ctx, muster.HeartbeatInput{UID: k.uid, Incarnation: 1})
+		beat, err := k.client.Heartbeat(ctx, model.HeartbeatInput{UID: k.uid, Incarnation: 1})
 		if err == nil {
 			k.epoch = beat.Epoch
 		}
 		return err
 	})
-	input := muster.ReportInstancesInput{UID: k.uid, Incarnation: 1, Sequence: k.sequence, Epoch: k.epoch, AppliedRevision: k.applied}
+	input := model.ReportInstancesInput{UID: k.uid, Incarnation: 1, Sequence: k.sequence, Epoch: k.epoch, AppliedRevision: k.applied}
 	for n, i := range k.live {
 		k.place(ctx, n)
 		if i = k.live[n]; i.Machine == "" {
 			continue
 		}
-		status := muster.Running
+		status := model.Running
 		if number, _ := i.ID.Number(); number%5 == 0 {
-			status = muster.Failed
+			status = model.Failed
 		}
-		input.Instances = append(input.Instances, muster.InstanceReportInput{
+		input.Instances = append(input.Instances, model.InstanceReportInput{
 			Machine: i.Machine, Epoch: k.epoch, ID: i.ID, Generation: i.Generation, Status: status, Addr: i.Addr, Reason: "as reported",
 		})
 	}
@@ -152,7 +152,7 @@ func (k *keeper) report(ctx context.Context) {
 
 // place asks where an instance is that had to wait.
 func (k *keeper) place(ctx context.Context, n int) {
-	if k.live[n].Status != muster.Pending {
+	if k.live[n].Status != model.Pending {
 		return
 	}
 	k.insist(ctx, "look", func() error {

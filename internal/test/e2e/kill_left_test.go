@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // payloads counts the payloads that run, by the command line and by being their machine's process 2.
@@ -26,7 +26,7 @@ func (k *killer) payloads() int {
 // beside tells what of an instance is there that should not be, or the other way around.
 func (k *killer) beside(want desire, disk string) (differs []string) {
 	machine := fmt.Sprintf("%s-%d", disk, want.generation)
-	runs, gone := want.status == muster.Running, want.status == muster.Terminated
+	runs, gone := want.status == model.Running, want.status == model.Terminated
 	var has []string
 	state := k.stateDir()
 	for dir, prefix := range map[string]string{

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/agent/failpoint"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestKill_AtEachStep kills the agent, the supervisor where there is one, and both, at each step of a launch, a stop, a restart and
@@ -166,13 +166,13 @@ func (k *killer) killedAt(step failpoint.Step, c killCase) {
 	h.release()
 	if c.terminated {
 		k.must(k.api.TerminateInstance(k.t.Context(), want.id))
-		want.status = muster.Terminated
+		want.status = model.Terminated
 	}
 	if c.agent {
 		k.startAgent()
 	}
-	if c.supervisor && want.status == muster.Running && k.endsWithSupervisor() && runs(step) {
-		want.status = muster.Failed
+	if c.supervisor && want.status == model.Running && k.endsWithSupervisor() && runs(step) {
+		want.status = model.Failed
 	}
 	k.converges(want)
 }
@@ -192,8 +192,8 @@ func (k *killer) killSupervisor(h held) {
 
 // desire is the expected final state of an instance.
 type desire struct {
-	id         muster.InstanceID
-	status     muster.InstanceStatus
+	id         model.InstanceID
+	status     model.InstanceStatus
 	generation int64
 }
 
@@ -214,28 +214,28 @@ func (k *killer) begin(f flow, step failpoint.Step) desire {
 		h.release()
 		k.gate.arm(step)
 		k.startAgent()
-		return desire{i.ID, muster.Running, 1}
+		return desire{i.ID, model.Running, 1}
 	case restarts:
 		i := k.running(trap)
 		k.gate.arm(step)
 		k.must(k.api.RestartInstance(k.t.Context(), i.ID))
-		return desire{i.ID, muster.Running, 2}
+		return desire{i.ID, model.Running, 2}
 	case stops:
 		i := k.running(trap)
 		k.gate.arm(step)
 		k.must(k.api.StopInstance(k.t.Context(), i.ID))
-		return desire{i.ID, muster.Stopped, 1}
+		return desire{i.ID, model.Stopped, 1}
 	case terminates:
 		i := k.running(trap)
 		k.gate.arm(step)
 		k.must(k.api.TerminateInstance(k.t.Context(), i.ID))
-		return desire{i.ID, muster.Terminated, 1}
+		return desire{i.ID, model.Terminated, 1}
 	}
 	k.gate.arm(step)
 	if k.loops {
 		k.diskLimitMB = 64
 	}
-	return desire{k.order(trap).ID, muster.Running, 1}
+	return desire{k.order(trap).ID, model.Running, 1}
 }
 
 func (k *killer) must(i *client.Instance, err error) *client.Instance {
@@ -250,14 +250,14 @@ func (k *killer) must(i *client.Instance, err error) *client.Instance {
 func (k *killer) order(trap string) *client.Instance {
 	k.t.Helper()
 	script := fmt.Sprintf(": %s; trap '%s' TERM; while :; do sleep 1000 & wait $!; done", k.marker, trap)
-	return k.must(k.api.LaunchInstance(k.t.Context(), muster.LaunchInstanceInput{Type: muster.Small, Image: "minimal", DiskLimitMB: k.diskLimitMB, Command: []string{"/bin/sh", "-c", script}}))
+	return k.must(k.api.LaunchInstance(k.t.Context(), model.LaunchInstanceInput{Type: model.Small, Image: "minimal", DiskLimitMB: k.diskLimitMB, Command: []string{"/bin/sh", "-c", script}}))
 }
 
 // running launches an instance and waits until it runs.
 func (k *killer) running(trap string) *client.Instance {
 	k.t.Helper()
 	i := k.order(trap)
-	if !poll(func() bool { i = k.must(k.api.Instance(k.t.Context(), i.ID)); return i.Status == muster.Running }) {
+	if !poll(func() bool { i = k.must(k.api.Instance(k.t.Context(), i.ID)); return i.Status == model.Running }) {
 		k.logEnd()
 		k.t.Fatalf("%s does not run, it is %s", i.ID, i.Status)
 	}
@@ -269,9 +269,9 @@ func (k *killer) converges(want desire) {
 	k.t.Helper()
 	disk := diskOf(k.must(k.api.Instance(k.t.Context(), want.id)).Machine)
 	k.comesTo(want, disk)
-	if want.status != muster.Terminated {
+	if want.status != model.Terminated {
 		k.must(k.api.TerminateInstance(k.t.Context(), want.id))
-		want.status = muster.Terminated
+		want.status = model.Terminated
 		k.comesTo(want, disk)
 	}
 }

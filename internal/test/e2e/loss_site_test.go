@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // lossTimes are the settings of a server that decide when a node is lost.
@@ -147,12 +147,12 @@ func (s *appSite) powerOff(l *lightNode) (powerOn func()) {
 	return powerOn
 }
 
-func (s *appSite) hostOf(id muster.NodeID) losable {
+func (s *appSite) hostOf(id model.NodeID) losable {
 	all := s.nodes()
 	return all[slices.IndexFunc(all, func(n hostNode) bool { return n.id() == string(id) })].(losable)
 }
 
-func (s *appSite) replicas(app muster.AppID) []*client.Service {
+func (s *appSite) replicas(app model.AppID) []*client.Service {
 	s.t.Helper()
 	services, err := s.api.AppServices(s.t.Context(), app)
 	if err != nil {
@@ -162,7 +162,7 @@ func (s *appSite) replicas(app muster.AppID) []*client.Service {
 }
 
 // becomes waits until an app has a status whose reason contains a text.
-func (s *appSite) becomes(app muster.AppID, status muster.AppStatus, reason string) {
+func (s *appSite) becomes(app model.AppID, status model.AppStatus, reason string) {
 	s.t.Helper()
 	var o *client.App
 	defer func() {

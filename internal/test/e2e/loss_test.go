@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // balanced returns a site on which three replicas run on three hosts, behind nginx and HAProxy.
@@ -82,14 +82,14 @@ func TestLoss_ReplicasMove(t *testing.T) {
 		t.Fatalf("after a restart, the replicas run on %v", nodes)
 	}
 
-	ids := func() (ids []muster.ServiceID) {
+	ids := func() (ids []model.ServiceID) {
 		for _, one := range s.replicas("prod/web") {
 			ids = append(ids, one.ID)
 		}
 		return ids
 	}
 	before, mend1, mend2 := ids(), s.cut(s.light[0]), s.cut(s.light[1])
-	s.becomes("prod/web", muster.AppDegraded, "no replica moves while the brake holds")
+	s.becomes("prod/web", model.AppDegraded, "no replica moves while the brake holds")
 	for end := time.Now().Add(2 * times.replace); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		if now := ids(); !slices.Equal(now, before) {
 			t.Fatalf("with the brake on, the replicas %v became %v", before, now)
@@ -115,7 +115,7 @@ func TestLoss_Drain(t *testing.T) {
 			t.Fatalf("the plan is %+v: %v", moves, err)
 		}
 		s.mustCLI("node", "drain", node, "--wait")
-		if slices.Contains(s.runs(1, 3), muster.NodeID(node)) {
+		if slices.Contains(s.runs(1, 3), model.NodeID(node)) {
 			t.Fatalf("a replica is left on %s", node)
 		}
 		for _, one := range s.replicas("prod/web") {
@@ -228,5 +228,5 @@ func TestLoss_Exclusive(t *testing.T) {
 		frozen(s.light[1], false)
 		frozen(s.light[0], true)
 	}
-	s.becomes("cron", muster.AppRunning, "")
+	s.becomes("cron", model.AppRunning, "")
 }

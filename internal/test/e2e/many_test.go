@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestMany puts more on a node than it usually has.
@@ -35,10 +35,10 @@ func TestMany(t *testing.T) {
 func (c *cloud) twentyAtOnce(t *testing.T, api *client.Client) {
 	const n = 20
 	var wait sync.WaitGroup
-	ids := make([]muster.InstanceID, n)
+	ids := make([]model.InstanceID, n)
 	for k := range n {
 		wait.Go(func() {
-			i, err := api.LaunchInstance(t.Context(), muster.LaunchInstanceInput{Type: muster.Nano, Image: "minimal", RequestID: fmt.Sprint("many-", k)})
+			i, err := api.LaunchInstance(t.Context(), model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", RequestID: fmt.Sprint("many-", k)})
 			if err != nil {
 				t.Error(err)
 				return
@@ -49,7 +49,7 @@ func (c *cloud) twentyAtOnce(t *testing.T, api *client.Client) {
 	wait.Wait()
 	machines, addrs, pids := map[string]bool{}, map[string]bool{}, map[int]bool{}
 	for _, id := range ids {
-		c.comes(api, id, muster.Running)
+		c.comes(api, id, model.Running)
 		i, err := api.Instance(t.Context(), id)
 		if err != nil {
 			t.Fatal(err)
@@ -74,7 +74,7 @@ func (c *cloud) twentyAtOnce(t *testing.T, api *client.Client) {
 	}
 	wait.Wait()
 	for _, id := range ids {
-		c.comes(api, id, muster.Terminated)
+		c.comes(api, id, model.Terminated)
 	}
 	c.until("nothing is left", func() bool { return len(c.leftovers()) == 0 }) // files go after the machine
 }
@@ -96,7 +96,7 @@ func (c *cloud) leftovers() (all []string) {
 }
 
 // comes waits for an instance's status.
-func (c *cloud) comes(api *client.Client, id muster.InstanceID, want muster.InstanceStatus) {
+func (c *cloud) comes(api *client.Client, id model.InstanceID, want model.InstanceStatus) {
 	c.t.Helper()
 	c.until(fmt.Sprintf("%s is %s", id, want), func() bool {
 		i, err := api.Instance(c.t.Context(), id)
@@ -117,7 +117,7 @@ func (c *cloud) anotherAgent(t *testing.T, api *client.Client) {
 	if after := c.show(i.ID); after.Status != "RUNNING" || *after.PID != *i.PID {
 		t.Errorf("the instance is %+v, and was %+v", after, i)
 	}
-	if _, err := api.Node(t.Context(), "second"); muster.CodeOf(err) != muster.NotFound {
+	if _, err := api.Node(t.Context(), "second"); model.CodeOf(err) != model.NotFound {
 		t.Errorf("the second node: %v", err)
 	}
 	c.muster("instance", "terminate", i.ID, "--wait")

@@ -14,9 +14,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -135,7 +135,7 @@ func (r *reader) held() (map[string]registration.Message, error) {
 }
 
 // publish writes an entry as another cluster does.
-func (r *reader) publish(origin string, e muster.Registration) {
+func (r *reader) publish(origin string, e model.Registration) {
 	r.t.Helper()
 	held, err := r.held()
 	if err != nil {
@@ -165,7 +165,7 @@ func (r *reader) differs(c *client.Client, own string) string {
 	if err != nil {
 		return err.Error()
 	}
-	found, err := c.Registrations(r.t.Context(), muster.RegistrationFilter{}, false)
+	found, err := c.Registrations(r.t.Context(), model.RegistrationFilter{}, false)
 	if err != nil {
 		return err.Error()
 	}
@@ -174,7 +174,7 @@ func (r *reader) differs(c *client.Client, own string) string {
 		differs = append(differs, "the answer is not complete")
 	}
 	for _, e := range found.Entries {
-		subject := registration.Subject(&muster.Registration{Cluster: e.Cluster, Protocol: e.Protocol, Service: e.Service, Address: e.Address, Port: e.Port})
+		subject := registration.Subject(&model.Registration{Cluster: e.Cluster, Protocol: e.Protocol, Service: e.Service, Address: e.Address, Port: e.Port})
 		m, there := held[subject]
 		delete(held, subject)
 		if !there || e.Own != (m.Origin == own) || m.Entry == nil || m.Entry.Priority != e.Priority {

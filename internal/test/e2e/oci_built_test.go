@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster/internal/testhost"
+	"github.com/muster-cloud/muster/internal/test/testhost"
 )
 
 // Images that a real builder makes, from the programs of this machine.

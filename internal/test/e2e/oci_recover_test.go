@@ -17,8 +17,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
+	"github.com/muster-cloud/muster/model"
 )
 
 // postgresLayout returns an OCI layout with the PostgreSQL of this machine, whose data is in a VOLUME.
@@ -108,7 +108,7 @@ func (d *database) ackedBefore(at time.Time) int {
 	return n
 }
 
-func (d *database) record() *muster.VolumeRecord {
+func (d *database) record() *model.VolumeRecord {
 	o, err := d.api.VolumeRecord(d.t.Context(), dbVolume)
 	check(d.t, err)
 	return o
@@ -134,7 +134,7 @@ func TestOCI_PostgreSQLIsRecovered(t *testing.T) {
 
 	lost, old := d.host(), d.replicas("db")[0]
 	mend := d.cut(lost) // the database runs on there
-	d.becomes("db", muster.AppDegraded, "muster app recover db")
+	d.becomes("db", model.AppDegraded, "muster app recover db")
 	stop()
 	out := d.mustCLI("app", "recover", "db")
 	t.Log(out)

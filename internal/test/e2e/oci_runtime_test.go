@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
-	"github.com/muster-cloud/muster/internal/testhost"
+	"github.com/muster-cloud/muster/internal/test/testhost"
+	"github.com/muster-cloud/muster/model"
 )
 
 func TestOCI_Runtime(t *testing.T) {
@@ -124,7 +124,7 @@ func (h *harboured) processOne(t *testing.T) {
 
 	for want, script := range map[string]string{"exited with status 7": "exit 7", "killed by signal 9": "kill -9 $$"} {
 		i = h.begun("--type", "NANO", "--image", "shell", "--", "sh", "-c", "echo last words; "+script)
-		i = h.awaitStatus(i.ID, muster.Failed)
+		i = h.awaitStatus(i.ID, model.Failed)
 		says(t, i.StatusReason+i.Output, want, "last words")
 		h.end(i.ID)
 	}

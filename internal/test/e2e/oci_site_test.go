@@ -21,8 +21,8 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -194,7 +194,7 @@ func (h *harboured) deploy(name, image string, more ...string) deployed {
 func (h *harboured) remove(s deployed) {
 	h.t.Helper()
 	h.muster("service", "remove", s.ID, "--wait")
-	h.awaitStatus(s.InstanceID, muster.Terminated)
+	h.awaitStatus(s.InstanceID, model.Terminated)
 }
 
 func (h *harboured) logs(id, want string) string {

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/model"
 )
 
 // tokenServer issues the tokens that a real registry verifies. Everyone may read the repository public.
@@ -68,7 +68,7 @@ func TestOCI_TokenAuthentication(t *testing.T) {
 			"--dest-creds", "deploy:"+harbourPassword, "oci:"+layout, "docker://"+host+"/"+repository)
 	}
 	pull := func(repository string) error {
-		for in := (muster.PullImageInput{Reference: host + "/" + repository}); ; {
+		for in := (model.PullImageInput{Reference: host + "/" + repository}); ; {
 			p, err := api.PullImage(t.Context(), in)
 			if err != nil || p.Image != nil && p.Image.Digest == digest {
 				return err
@@ -78,9 +78,9 @@ func TestOCI_TokenAuthentication(t *testing.T) {
 	}
 	check(t, pull("public"))
 	says(t, fmt.Sprint(pull("private")), "no public repository private")
-	_, err := api.LoginRegistry(t.Context(), muster.RegistryLogin{Host: host, Username: "deploy", Password: "wrong"})
+	_, err := api.LoginRegistry(t.Context(), model.RegistryLogin{Host: host, Username: "deploy", Password: "wrong"})
 	says(t, fmt.Sprint(err), "refused the password")
-	_, err = api.LoginRegistry(t.Context(), muster.RegistryLogin{Host: host, Username: "deploy", Password: harbourPassword})
+	_, err = api.LoginRegistry(t.Context(), model.RegistryLogin{Host: host, Username: "deploy", Password: harbourPassword})
 	check(t, err)
 	check(t, pull("private"))
 }

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // row is a change as the database has it.
@@ -201,7 +201,7 @@ func (o *oracle) all() (rows []*row, compactions int) {
 
 // cursor is that of a row.
 func (o *oracle) cursor(r *row) string {
-	return muster.Cursor{Epoch: o.epoch, Position: muster.Position{Revision: r.revision, Tag: r.batch}}.String()
+	return model.Cursor{Epoch: o.epoch, Position: model.Position{Revision: r.revision, Tag: r.batch}}.String()
 }
 
 // line is the expected content of an event.

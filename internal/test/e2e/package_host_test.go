@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster/internal/testhost"
+	"github.com/muster-cloud/muster/internal/test/testhost"
 )
 
 // packaged is a host on which docs/install.md is followed. Its commands run in /opt/packages.

@@ -69,7 +69,7 @@ func writeModule(t *testing.T, dir, version string) {
 		if path == "" || os.IsNotExist(err) { // deleted and not committed
 			continue
 		}
-		if strings.HasPrefix(path, "internal/bench/peers/") { // a proxy leaves other modules out
+		if strings.HasPrefix(path, "internal/test/bench/peers/") { // a proxy leaves other modules out
 			continue
 		}
 		entry, createErr := archive.Create(modulePath + "@" + version + "/" + path)

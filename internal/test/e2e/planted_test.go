@@ -17,8 +17,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -268,20 +268,20 @@ func (s *secretive) get(key string) {
 func (s *secretive) env() planted {
 	s.t.Helper()
 	const value = "planted-3f9c-value"
-	env := muster.Map{"TOKEN": value}
-	i, err := s.api.LaunchInstance(s.t.Context(), muster.LaunchInstanceInput{Type: muster.Nano, Image: "none", Env: env, Queue: true, RequestID: "r1"})
+	env := model.Map{"TOKEN": value}
+	i, err := s.api.LaunchInstance(s.t.Context(), model.LaunchInstanceInput{Type: model.Nano, Image: "none", Env: env, Queue: true, RequestID: "r1"})
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	_, err = s.api.DeployService(s.t.Context(), muster.DeployServiceInput{InstanceID: &i.ID, Name: "x", Command: []string{"x"}, Env: env, RequestID: "r2"})
+	_, err = s.api.DeployService(s.t.Context(), model.DeployServiceInput{InstanceID: &i.ID, Name: "x", Command: []string{"x"}, Env: env, RequestID: "r2"})
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	for _, wrong := range []muster.Map{{"A B": value}, {"A": value + "\x00"}} {
-		_, err := s.api.LaunchInstance(s.t.Context(), muster.LaunchInstanceInput{Type: muster.Nano, Image: "none", Env: wrong, Queue: true})
+	for _, wrong := range []model.Map{{"A B": value}, {"A": value + "\x00"}} {
+		_, err := s.api.LaunchInstance(s.t.Context(), model.LaunchInstanceInput{Type: model.Nano, Image: "none", Env: wrong, Queue: true})
 		s.said = append(s.said, fmt.Sprint(err)...)
 	}
-	if _, err := s.api.LabelInstance(s.t.Context(), muster.LabelInput{ID: string(i.ID), Set: muster.Map{"a": "b"}}); err != nil {
+	if _, err := s.api.LabelInstance(s.t.Context(), model.LabelInput{ID: string(i.ID), Set: model.Map{"a": "b"}}); err != nil {
 		s.t.Fatal(err)
 	}
 	return ofText("a value of an environment", value)

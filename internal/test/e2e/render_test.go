@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // renderSeed makes the moments of TestRender_KilledAtAnyMoment the same each time.
@@ -45,7 +45,7 @@ func newRendered(t *testing.T) *rendered {
 func (r *rendered) add(n int) {
 	r.t.Helper()
 	port := 80
-	in := muster.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: fmt.Sprintf("10.0.0.%d", n), Port: &port}
+	in := model.RegisterInput{Cluster: "prod", Protocol: "http", Service: "web", Address: fmt.Sprintf("10.0.0.%d", n), Port: &port}
 	if _, err := r.s.client().Register(r.t.Context(), in); err != nil {
 		r.t.Fatal(err)
 	}

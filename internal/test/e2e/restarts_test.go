@@ -10,15 +10,15 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
 // puppet is a node with a healthy service that registers itself, whose agent is played.
 type puppet struct {
-	beat    muster.HeartbeatInput
+	beat    model.HeartbeatInput
 	subject string // of the service's entry
 }
 
@@ -36,32 +36,32 @@ func newPuppet(t *testing.T, api *client.Client, k int) *puppet {
 	joined, err := api.RegisterNode(ctx, crashNode(k))
 	must(err)
 	node := fmt.Sprint("n", k)
-	i, err := api.LaunchInstance(ctx, muster.LaunchInstanceInput{Type: muster.Nano, Image: "minimal", NodeID: &node})
+	i, err := api.LaunchInstance(ctx, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", NodeID: &node})
 	must(err)
-	machine := muster.InstanceReportInput{Machine: i.Machine, Epoch: joined.Server.Epoch, ID: i.ID, Generation: i.Generation, Status: muster.Running}
+	machine := model.InstanceReportInput{Machine: i.Machine, Epoch: joined.Server.Epoch, ID: i.ID, Generation: i.Generation, Status: model.Running}
 	sequence := int64(0)
-	report := func(services ...muster.ServiceReportInput) {
+	report := func(services ...model.ServiceReportInput) {
 		sequence++
 		machine.Services = services
-		_, err := api.ReportInstances(ctx, muster.ReportInstancesInput{
-			UID: joined.Node.UID, Incarnation: 1, Sequence: sequence, Epoch: joined.Server.Epoch, Instances: []muster.InstanceReportInput{machine},
+		_, err := api.ReportInstances(ctx, model.ReportInstancesInput{
+			UID: joined.Node.UID, Incarnation: 1, Sequence: sequence, Epoch: joined.Server.Epoch, Instances: []model.InstanceReportInput{machine},
 		})
 		must(err)
 	}
 	report()
 	e := entryAt(fmt.Sprint("192.0.2.", k))
-	s, err := api.DeployService(ctx, muster.DeployServiceInput{
-		InstanceID: &i.ID, Name: e.Service, Command: []string{"httpd"}, Checks: []muster.Check{{Name: "up", Kind: muster.TTLCheck}},
-		RegisterWhenStable: []muster.RegistrationSpec{
+	s, err := api.DeployService(ctx, model.DeployServiceInput{
+		InstanceID: &i.ID, Name: e.Service, Command: []string{"httpd"}, Checks: []model.Check{{Name: "up", Kind: model.TTLCheck}},
+		RegisterWhenStable: []model.RegistrationSpec{
 			{Cluster: e.Cluster, Protocol: e.Protocol, Address: e.Address, Port: e.Port, Priority: &e.Priority, TTL: new(puppetTTL)},
 		},
 	})
 	must(err)
-	report(muster.ServiceReportInput{
-		ID: s.ID, Generation: s.Generation, Status: muster.ServiceRunning, Health: muster.HealthOK,
-		Checks: []muster.CheckResult{{Name: "up", Status: muster.CheckOK}},
+	report(model.ServiceReportInput{
+		ID: s.ID, Generation: s.Generation, Status: model.ServiceRunning, Health: model.HealthOK,
+		Checks: []model.CheckResult{{Name: "up", Status: model.CheckOK}},
 	})
-	return &puppet{muster.HeartbeatInput{UID: joined.Node.UID, Incarnation: 1}, registration.Subject(&e)}
+	return &puppet{model.HeartbeatInput{UID: joined.Node.UID, Incarnation: 1}, registration.Subject(&e)}
 }
 
 // live beats until ctx ends, whether there is a server or not.

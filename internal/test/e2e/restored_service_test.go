@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // listedService is a service as the command line shows it.
@@ -74,7 +74,7 @@ func TestRestoredServices(t *testing.T) {
 	g.listen()
 	until(t, "both services are listed as unknown", func() bool {
 		now := g.services()
-		return now["one"].Status == string(muster.ServiceUnknown) && now["two"].Status == string(muster.ServiceUnknown)
+		return now["one"].Status == string(model.ServiceUnknown) && now["two"].Status == string(model.ServiceUnknown)
 	})
 	if why := g.muster("why", g.services()["two"].ID); !strings.Contains(why, "muster instance adopt i-1") {
 		t.Errorf("why says of a service that was found:\n%s", why)
@@ -90,7 +90,7 @@ func TestRestoredServices(t *testing.T) {
 		now := g.services()
 		for _, name := range []string{"one", "two"} {
 			s := now[name]
-			if s.Status != string(muster.ServiceRunning) || s.Health != string(muster.HealthOK) || s.PID == nil || *s.PID != *before[name].PID {
+			if s.Status != string(model.ServiceRunning) || s.Health != string(model.HealthOK) || s.PID == nil || *s.PID != *before[name].PID {
 				return false
 			}
 		}

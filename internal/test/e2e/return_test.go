@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // grown is a server with an agent beside it, as one machine begins, and a second machine. Everything is asked over
@@ -118,7 +118,7 @@ func (g *grown) staysWhileServerIsDown() {
 func (g *grown) same(before named) {
 	g.t.Helper()
 	for _, i := range g.instances() {
-		if i.Machine == before.Machine && i.Status == string(muster.Running) && i.PID != nil && *i.PID == *before.PID {
+		if i.Machine == before.Machine && i.Status == string(model.Running) && i.PID != nil && *i.PID == *before.PID {
 			return
 		}
 	}
@@ -197,7 +197,7 @@ func (g *grown) takenBack(agent *exec.Cmd, runs named) {
 	found := ""
 	until(g.t, "what runs there is found", func() bool {
 		for _, i := range g.instances() {
-			if i.Machine == runs.Machine && i.Status == string(muster.Unknown) {
+			if i.Machine == runs.Machine && i.Status == string(model.Unknown) {
 				found = i.ID
 			}
 		}

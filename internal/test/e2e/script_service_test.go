@@ -6,8 +6,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // runServe reports a service as an agent would, in an instance that runs:
@@ -24,7 +24,7 @@ func serve(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	s, err := c.Service(ctx, muster.ServiceID(args[0]))
+	s, err := c.Service(ctx, model.ServiceID(args[0]))
 	if err != nil {
 		return err
 	}
@@ -40,28 +40,28 @@ func serve(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	machine := muster.InstanceReportInput{
-		Machine: i.Machine, Epoch: info.Epoch, ID: i.ID, Generation: i.Generation, Status: muster.Running, Addr: i.Addr,
+	machine := model.InstanceReportInput{
+		Machine: i.Machine, Epoch: info.Epoch, ID: i.ID, Generation: i.Generation, Status: model.Running, Addr: i.Addr,
 	}
 	if args[1] != "GONE" {
 		machine.Services = append(machine.Services, served(s, args))
 	}
-	_, err = c.ReportInstances(ctx, muster.ReportInstancesInput{
+	_, err = c.ReportInstances(ctx, model.ReportInstancesInput{
 		UID: n.UID, Incarnation: n.Incarnation, Sequence: time.Now().UnixNano(), Epoch: info.Epoch, AppliedRevision: n.DesiredRevision,
-		Instances: []muster.InstanceReportInput{machine},
+		Instances: []model.InstanceReportInput{machine},
 	})
 	return err
 }
 
-func served(s *client.Service, args []string) muster.ServiceReportInput {
-	out := muster.ServiceReportInput{
-		ID: s.ID, Generation: s.Generation, Status: muster.ServiceStatus(args[1]), Health: muster.ServiceHealth(args[2]), Checks: []muster.CheckResult{},
+func served(s *client.Service, args []string) model.ServiceReportInput {
+	out := model.ServiceReportInput{
+		ID: s.ID, Generation: s.Generation, Status: model.ServiceStatus(args[1]), Health: model.ServiceHealth(args[2]), Checks: []model.CheckResult{},
 	}
 	if len(args) > 3 {
 		out.Reason, out.HealthReason = args[3], args[3]
 	}
 	if len(args) > 6 {
-		out.Checks = append(out.Checks, muster.CheckResult{Name: args[4], Status: muster.CheckStatus(args[5]), Output: args[6], At: new(time.Now())})
+		out.Checks = append(out.Checks, model.CheckResult{Name: args[4], Status: model.CheckStatus(args[5]), Output: args[6], At: new(time.Now())})
 	}
 	return out
 }

@@ -24,9 +24,9 @@ import (
 	_ "github.com/mattn/go-sqlite3"
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/internal/testport"
+	"github.com/muster-cloud/muster/internal/test/testport"
+	"github.com/muster-cloud/muster/model"
 )
 
 // homeIn are the variables that say where a command keeps and finds things.
@@ -316,7 +316,7 @@ func report(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	i, err := c.Instance(ctx, muster.InstanceID(args[0]))
+	i, err := c.Instance(ctx, model.InstanceID(args[0]))
 	if err != nil {
 		return err
 	}
@@ -328,13 +328,13 @@ func report(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	input := muster.ReportInstancesInput{
+	input := model.ReportInstancesInput{
 		UID: n.UID, Incarnation: n.Incarnation, Sequence: info.Revision, Epoch: info.Epoch, AppliedRevision: n.DesiredRevision,
 	}
 	if args[1] != "GONE" {
-		machine := muster.InstanceReportInput{
+		machine := model.InstanceReportInput{
 			Machine: i.Machine, Epoch: info.Epoch, ID: i.ID, Generation: i.Generation,
-			Status: muster.InstanceStatus(args[1]), Addr: i.Addr, Output: "bye\n\x1b[2Jbye",
+			Status: model.InstanceStatus(args[1]), Addr: i.Addr, Output: "bye\n\x1b[2Jbye",
 		}
 		if len(args) > 2 {
 			machine.Reason = args[2]

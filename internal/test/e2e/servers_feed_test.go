@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/muster-cloud/muster"
-	"github.com/muster-cloud/muster/internal/rowtest"
+	"github.com/muster-cloud/muster/internal/test/rowtest"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
 )
 
@@ -53,7 +53,7 @@ func (l *trioLoad) publish(js jetstream.JetStream) map[string]bool {
 	l.running.Go(func() {
 		for port := 1; l.ctx.Err() == nil; port++ {
 			time.Sleep(100 * time.Millisecond)
-			r := &muster.Registration{Cluster: "other", Protocol: "tcp", Service: "db", Address: "192.0.2.9", Port: &port, Priority: 1}
+			r := &model.Registration{Cluster: "other", Protocol: "tcp", Service: "db", Address: "192.0.2.9", Port: &port, Priority: 1}
 			data, _ := registration.Encode(r)
 			if _, err := js.Publish(context.Background(), registration.Subject(r), data); err == nil {
 				l.mu.Lock()
@@ -112,14 +112,14 @@ func TestServers_LoseTheFeed(t *testing.T) {
 		})
 	}
 	until(t, "the API has them too", func() bool {
-		found, err := c.api.Registrations(t.Context(), muster.RegistrationFilter{Cluster: "other"}, false)
+		found, err := c.api.Registrations(t.Context(), model.RegistrationFilter{Cluster: "other"}, false)
 		return err == nil && found.Complete && len(found.Entries) >= len(acked)
 	})
 	c.settle(3)
 	c.equalRows()
 	kept := 0
 	rowtest.Each(t, rowtest.Open(t, c.data(0)), `SELECT object_id, status, reason FROM changes WHERE kind = 'REGISTRATION'`, func(row []any) {
-		if kept++; !strings.EqualFold(fmt.Sprint(row[1]), string(muster.EntryRegistered)) {
+		if kept++; !strings.EqualFold(fmt.Sprint(row[1]), string(model.EntryRegistered)) {
 			t.Errorf("the log has %v", row)
 		}
 	})

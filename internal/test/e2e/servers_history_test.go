@@ -17,8 +17,8 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // access is a read or a write of a register. Each written value is unique.
@@ -45,10 +45,10 @@ func (l *trioLoad) useRegisters() *registers {
 				var err error
 				if a.writes {
 					a.value = fmt.Sprint(caller, "-", n)
-					_, err = api.Register(l.ctx, muster.RegisterInput{
-						Cluster: "test", Protocol: "http", Service: a.key, Address: "192.0.2.1", Annotations: muster.Map{"value": a.value},
+					_, err = api.Register(l.ctx, model.RegisterInput{
+						Cluster: "test", Protocol: "http", Service: a.key, Address: "192.0.2.1", Annotations: model.Map{"value": a.value},
 					})
-				} else if found, failure := api.Registrations(l.ctx, muster.RegistrationFilter{Service: a.key}, false); failure != nil {
+				} else if found, failure := api.Registrations(l.ctx, model.RegistrationFilter{Service: a.key}, false); failure != nil {
 					continue
 				} else if len(found.Entries) > 0 {
 					a.value = (*found.Entries[0].Annotations)["value"]
@@ -68,7 +68,7 @@ func (l *trioLoad) useRegisters() *registers {
 
 // judge checks that the history of each register is linearizable.
 func (h *registers) judge(t *testing.T) {
-	model := porcupine.Model{
+	register := porcupine.Model{
 		Init: func() any { return "" },
 		Step: func(state, input, _ any) (bool, any) {
 			a := input.(access)
@@ -84,7 +84,7 @@ func (h *registers) judge(t *testing.T) {
 		}
 		// Drop unanswered writes whose value was never read. They cannot change the result, and each doubles the search.
 		all = slices.DeleteFunc(all, func(op porcupine.Operation) bool { return op.Return == math.MaxInt64 && !read[op.Input.(access).value] })
-		if result := porcupine.CheckOperationsTimeout(model, all, 5*time.Minute); result != porcupine.Ok || len(read) < 2 {
+		if result := porcupine.CheckOperationsTimeout(register, all, 5*time.Minute); result != porcupine.Ok || len(read) < 2 {
 			t.Errorf("%s: the history with %d values is %s", key, len(read), result)
 		}
 		t.Logf("%s: %d reads and writes", key, len(all))
@@ -117,7 +117,7 @@ func (c *trio) countSyncs(writes int) {
 	var spans [][2]float64
 	for n := range writes {
 		sent := now()
-		_, err := c.api.Register(c.t.Context(), muster.RegisterInput{Cluster: "test", Protocol: "http", Service: fmt.Sprint("synced", n), Address: "192.0.2.1"})
+		_, err := c.api.Register(c.t.Context(), model.RegisterInput{Cluster: "test", Protocol: "http", Service: fmt.Sprint("synced", n), Address: "192.0.2.1"})
 		c.check(err)
 		spans = append(spans, [2]float64{sent, now()})
 	}

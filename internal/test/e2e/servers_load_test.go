@@ -15,9 +15,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/internal/rowtest"
+	"github.com/muster-cloud/muster/internal/test/rowtest"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -28,7 +28,7 @@ type trioLoad struct {
 	running sync.WaitGroup
 
 	mu       sync.Mutex
-	launched map[string]muster.InstanceID // acknowledged, by name
+	launched map[string]model.InstanceID // acknowledged, by name
 	acks     []time.Time
 	watched  [clientHost][]int64 // revisions, by the server at which the watch began
 
@@ -43,7 +43,7 @@ func (l *trioLoad) roaming(k int) *client.Client {
 func (l *trioLoad) insist(call func() error) bool {
 	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		err := call()
-		if err != nil && (muster.CodeOf(err) != muster.Unavailable || time.Since(began) > 2*time.Minute) {
+		if err != nil && (model.CodeOf(err) != model.Unavailable || time.Since(began) > 2*time.Minute) {
 			l.t.Errorf("a writer gets %v", err)
 			return false
 		} else if err == nil {
@@ -61,7 +61,7 @@ func (l *trioLoad) write(writer int, pause time.Duration) {
 			name := fmt.Sprintf("w%d-%d", writer, n)
 			var made *client.Instance
 			if !l.insist(func() (err error) {
-				made, err = api.LaunchInstance(ctx, muster.LaunchInstanceInput{Type: muster.Nano, Image: "minimal", Name: name, RequestID: name})
+				made, err = api.LaunchInstance(ctx, model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Name: name, RequestID: name})
 				return err
 			}) {
 				return
@@ -100,7 +100,7 @@ func (l *trioLoad) watch(ctx context.Context, k int) {
 		err := api.WatchInstances(ctx, nil, client.WatchOptions{FromNow: true}, func(e client.Event) error {
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			if once(); e.Type == muster.EventChange {
+			if once(); e.Type == model.EventChange {
 				l.watched[k] = append(l.watched[k], e.Revision)
 			}
 			return nil
@@ -164,12 +164,12 @@ func (l *trioLoad) readFeed(js jetstream.JetStream, subjects *sync.Map, entries 
 
 // judge compares what the clients have seen with the change log after a revision.
 func (l *trioLoad) judge(after int64) {
-	db, made := rowtest.Open(l.t, l.data(0)), map[string][]muster.InstanceID{}
+	db, made := rowtest.Open(l.t, l.data(0)), map[string][]model.InstanceID{}
 	rowtest.Each(l.t, db, `SELECT object ->> 'name', object_id FROM changes WHERE kind = 'INSTANCE' AND previous_revision = 0`, func(row []any) {
-		made[row[0].(string)] = append(made[row[0].(string)], muster.InstanceID(row[1].(string)))
+		made[row[0].(string)] = append(made[row[0].(string)], model.InstanceID(row[1].(string)))
 	})
 	for name, id := range l.launched {
-		if !slices.Equal(made[name], []muster.InstanceID{id}) {
+		if !slices.Equal(made[name], []model.InstanceID{id}) {
 			l.t.Errorf("%s was acknowledged as %s, and the log has %v", name, id, made[name])
 		}
 	}

@@ -15,9 +15,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
-	"github.com/muster-cloud/muster/internal/rowtest"
+	"github.com/muster-cloud/muster/internal/test/rowtest"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -129,7 +129,7 @@ func (c *trio) join(k int) {
 	c.start(k)
 }
 
-func (c *trio) list() []*muster.Server {
+func (c *trio) list() []*model.Server {
 	all, _ := c.api.Servers(c.t.Context()) // empty while there is no leader
 	return all
 }
@@ -139,11 +139,11 @@ func (c *trio) settle(n int) (leader int) {
 	c.t.Helper()
 	until(c.t, fmt.Sprint(n, " servers are current"), func() bool {
 		all := c.list()
-		return len(all) == n && !slices.ContainsFunc(all, func(s *muster.Server) bool {
-			if s.Role == muster.ServerLeader {
+		return len(all) == n && !slices.ContainsFunc(all, func(s *model.Server) bool {
+			if s.Role == model.ServerLeader {
 				leader = int(s.Name[1] - '1')
 			}
-			return s.Status != muster.ServerCurrent || n == 3 && !s.Votes
+			return s.Status != model.ServerCurrent || n == 3 && !s.Votes
 		})
 	})
 	return leader
@@ -189,7 +189,7 @@ func (c *trio) deploy(agents, replicas int, ttl string) {
 	c.net.start(clientHost, c.logs[clientHost], c.asOperator("sim", "--nodes", fmt.Sprint(agents), "--instances", "0",
 		"--room", "100", "--ramp", "1s", "--listen", addressOf(clientHost))...)
 	until(c.t, "the agents have registered", func() bool {
-		nodes, err := c.api.Nodes(c.t.Context(), nil, muster.PageInput{First: new(100)})
+		nodes, err := c.api.Nodes(c.t.Context(), nil, model.PageInput{First: new(100)})
 		return err == nil && len(nodes.Edges) == agents
 	})
 	c.run("deploy", "app", "--type", "NANO", "--image", "minimal", "--replicas", fmt.Sprint(replicas), "--port", "80", "--publish", "none", "--check", "none",

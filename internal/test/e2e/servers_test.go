@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // hangingDisk is noticed later than the other losses, so the limits do not apply to it.
@@ -60,7 +60,7 @@ func TestServers_LoseTheLeader(t *testing.T) {
 	c.startNATS()
 	c.deploy(agents, replicas, "1m")
 	ctx, stop := context.WithCancel(t.Context())
-	l := &trioLoad{trio: c, ctx: ctx, launched: map[string]muster.InstanceID{}}
+	l := &trioLoad{trio: c, ctx: ctx, launched: map[string]model.InstanceID{}}
 	end := c.net.ending(stop, &l.running)
 	l.followFeed(replicas)
 	c.join(1)
@@ -84,7 +84,7 @@ func TestServers_LoseTheLeader(t *testing.T) {
 		leader, began := c.settle(3), time.Now()
 		heal := c.losses()[kind](leader)
 		until(t, fmt.Sprintf("another server leads after the %s of %s", kind, serverName(leader)), func() bool {
-			return slices.ContainsFunc(c.list(), func(s *muster.Server) bool { return s.Role == muster.ServerLeader && s.Name != serverName(leader) })
+			return slices.ContainsFunc(c.list(), func(s *model.Server) bool { return s.Role == model.ServerLeader && s.Name != serverName(leader) })
 		})
 		l.longestGap(began)
 		heal()
@@ -129,9 +129,9 @@ func (c *trio) register(what string, writers int, n int64, stop *atomic.Bool) {
 		running.Go(func() {
 			for k := next.Add(1); k <= n && !stop.Load(); k = next.Add(1) {
 				sent := time.Now()
-				_, err := api.Register(c.t.Context(), muster.RegisterInput{
+				_, err := api.Register(c.t.Context(), model.RegisterInput{
 					Cluster: "prod", Protocol: "http", Service: fmt.Sprint("s", k%1000), Address: "192.0.2.1",
-					Annotations: muster.Map{what: fmt.Sprint(k)},
+					Annotations: model.Map{what: fmt.Sprint(k)},
 				})
 				if err != nil {
 					c.t.Errorf("%s: %v", what, err)

@@ -17,9 +17,9 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/thread"
+	"github.com/muster-cloud/muster/model"
 )
 
 // shelf has files by their paths, and counts how often it is asked.
@@ -171,17 +171,17 @@ func (v *town) badOnesFail(t *testing.T) {
 		v.shelf.files[name] = content
 	}
 	n := v.kinds[0]
-	from := func(name string) func(*muster.DeployServiceInput) {
-		return func(in *muster.DeployServiceInput) { in.DeployURL = v.web + name }
+	from := func(name string) func(*model.DeployServiceInput) {
+		return func(in *model.DeployServiceInput) { in.DeployURL = v.web + name }
 	}
-	runs := func(words ...string) func(*muster.DeployServiceInput) {
-		return func(in *muster.DeployServiceInput) { in.Command = words }
+	runs := func(words ...string) func(*model.DeployServiceInput) {
+		return func(in *model.DeployServiceInput) { in.Command = words }
 	}
 	cases := map[string]struct {
-		change func(*muster.DeployServiceInput)
+		change func(*model.DeployServiceInput)
 		why    []string
 	}{
-		"checksum": {func(in *muster.DeployServiceInput) {
+		"checksum": {func(in *model.DeployServiceInput) {
 			in.DeployURL, in.SHA256 = v.web+"good.tar", sumOf([]byte("another"))
 		}, []string{sumOf(v.shelf.files["good.tar"]), sumOf([]byte("another")), "deploy the service again with the right checksum"}},
 		"bomb":                 {from("bomb.tar.zst"), []string{`the entry "bomb"`, "more than 100 times its size"}},
@@ -190,28 +190,28 @@ func (v *town) badOnesFail(t *testing.T) {
 		"absolute":             {from("absolute.tar"), []string{`"away"`, `is a link to "/etc/passwd"`, "make it relative"}},
 		"noise":                {from("noise"), []string{"is not an artifact", "use a tar file"}},
 		"missing":              {from("missing.tar"), []string{v.web + "missing.tar", "404", "restart the service"}},
-		"unreachable":          {func(in *muster.DeployServiceInput) { in.DeployURL = "http://127.0.0.1:1/x" }, []string{"http://127.0.0.1:1/x", "connection refused", "restart the service"}},
-		"a file":               {func(in *muster.DeployServiceInput) { in.DeployURL = "file:///etc/passwd" }, []string{"--allow-host-path /etc"}},
+		"unreachable":          {func(in *model.DeployServiceInput) { in.DeployURL = "http://127.0.0.1:1/x" }, []string{"http://127.0.0.1:1/x", "connection refused", "restart the service"}},
+		"a file":               {func(in *model.DeployServiceInput) { in.DeployURL = "file:///etc/passwd" }, []string{"--allow-host-path /etc"}},
 		"no command":           {runs("nosuch"), []string{`there is no program "nosuch" in the instance`}},
-		"no user":              {func(in *muster.DeployServiceInput) { in.User = "ghost" }, []string{`there is no user "ghost" in the instance`}},
-		"no dir":               {func(in *muster.DeployServiceInput) { in.Dir = "/nosuch" }, []string{`there is no directory "/nosuch" in the instance`}},
+		"no user":              {func(in *model.DeployServiceInput) { in.User = "ghost" }, []string{`there is no user "ghost" in the instance`}},
+		"no dir":               {func(in *model.DeployServiceInput) { in.Dir = "/nosuch" }, []string{`there is no directory "/nosuch" in the instance`}},
 		"soon":                 {runs("sh", "-c", "sleep 0.05; echo last words; exit 3"), []string{"exited with status 3", "last words"}},
 		"a port that is taken": {runs("httpd", "-f", "-p", "8080"), []string{"exited with status 1", "ddress already in use"}},
 	}
 	failed := map[string]*client.Service{}
 	for name, c := range cases {
-		in := muster.DeployServiceInput{Name: strings.ReplaceAll(name, " ", "-"), Command: []string{"sleep", "600"}, Restart: &muster.RestartPolicy{When: muster.RestartNever}}
+		in := model.DeployServiceInput{Name: strings.ReplaceAll(name, " ", "-"), Command: []string{"sleep", "600"}, Restart: &model.RestartPolicy{When: model.RestartNever}}
 		c.change(&in)
 		failed[name] = v.deploy(n, in)
 	}
 	for name, c := range cases {
-		s := v.become(failed[name], "FAILED", func(s *client.Service) bool { return s.Status == muster.ServiceFailed })
+		s := v.become(failed[name], "FAILED", func(s *client.Service) bool { return s.Status == model.ServiceFailed })
 		for _, why := range c.why {
 			if !strings.Contains(s.StatusReason, why) {
 				t.Errorf("%s: it has failed because %q, want %q in it", name, s.StatusReason, why)
 			}
 		}
-		if s.Health != muster.HealthBad || s.PID != nil || s.UnhealthyBecause == nil || s.UnhealthyBecause.Reason != s.StatusReason {
+		if s.Health != model.HealthBad || s.PID != nil || s.UnhealthyBecause == nil || s.UnhealthyBecause.Reason != s.StatusReason {
 			t.Errorf("%s: it is %+v", name, s)
 		}
 		failed[name] = s
@@ -262,6 +262,6 @@ func (v *town) removeAll(all []*client.Service) {
 		}
 	}
 	for _, s := range all {
-		v.become(s, "REMOVED", func(s *client.Service) bool { return s.Status == muster.ServiceRemoved })
+		v.become(s, "REMOVED", func(s *client.Service) bool { return s.Status == model.ServiceRemoved })
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // addressOf6 is the IPv6 address of a host that has one.
@@ -51,9 +51,9 @@ func (v *town) reachOtherwise(t *testing.T) {
 		}
 	}
 	for _, n := range v.kinds {
-		packets := v.deploy(n, muster.DeployServiceInput{
+		packets := v.deploy(n, model.DeployServiceInput{
 			Name: "packets", DeployURL: v.web + "webapp", SHA256: sumOf(v.shelf.files["webapp"]), Port: 8090,
-			Env: muster.Map{"NAME": "packets"}, Publish: &muster.Published{Protocol: muster.UDP},
+			Env: model.Map{"NAME": "packets"}, Publish: &model.Published{Protocol: model.UDP},
 		})
 		packets = v.become(packets, "healthy", healthy)
 		program := v.running[n]["program"]

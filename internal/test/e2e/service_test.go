@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // town are hosts of both kinds, each with an instance that services are deployed into, and what they are made of.
@@ -40,11 +40,11 @@ func newTown(t *testing.T) *town {
 	v.kinds = []hostNode{v.light[0], v.heavy}
 	v.addr[v.light[0]], v.addr[v.heavy] = addressOf(1), addressOf(heavyHost)
 	for _, n := range v.kinds {
-		v.in[n] = v.begin(n, muster.Nano, "exec sleep 3600")
+		v.in[n] = v.begin(n, model.Nano, "exec sleep 3600")
 		v.running[n] = map[string]*client.Service{}
 	}
 	for n, i := range v.in {
-		v.in[n] = v.settle(i, muster.Running)
+		v.in[n] = v.settle(i, model.Running)
 	}
 	v.web = v.net.serve(t, hostServer, v.shelf)
 	return v
@@ -53,7 +53,7 @@ func newTown(t *testing.T) *town {
 const sitePage = "a site of a few words"
 
 // deploy has a service deployed into the instance of a node.
-func (v *town) deploy(n hostNode, in muster.DeployServiceInput) *client.Service {
+func (v *town) deploy(n hostNode, in model.DeployServiceInput) *client.Service {
 	v.t.Helper()
 	in.InstanceID = &v.in[n].ID
 	s, err := v.api.DeployService(v.t.Context(), in)
@@ -84,7 +84,7 @@ func (v *town) become(s *client.Service, what string, ok func(*client.Service) b
 }
 
 func healthy(s *client.Service) bool {
-	return s.Status == muster.ServiceRunning && s.Health == muster.HealthOK
+	return s.Status == model.ServiceRunning && s.Health == model.HealthOK
 }
 
 func (v *town) seen(n hostNode, name string) *client.Service {
@@ -97,7 +97,7 @@ func (v *town) seen(n hostNode, name string) *client.Service {
 }
 
 // turns are the changes of health since a cursor.
-func (v *town) turns(since string, f *muster.HealthFilter) []string {
+func (v *town) turns(since string, f *model.HealthFilter) []string {
 	v.t.Helper()
 	ctx, cancel := context.WithTimeout(v.t.Context(), 30*time.Second)
 	defer cancel()
@@ -105,11 +105,11 @@ func (v *town) turns(since string, f *muster.HealthFilter) []string {
 	synced := errors.New("synced")
 	err := v.api.WatchHealth(ctx, f, client.WatchOptions{Since: since}, func(e client.Event) error {
 		switch {
-		case e.Type == muster.EventSynced:
+		case e.Type == model.EventSynced:
 			return synced
 		case e.Service != nil:
 			all = append(all, "service "+string(e.Service.ReportedHealth))
-		case e.Type == muster.EventChange:
+		case e.Type == model.EventChange:
 			all = append(all, strings.ToLower(string(e.Kind))+" "+e.Status)
 		}
 		return nil
@@ -170,31 +170,31 @@ func (v *town) secretOf(n hostNode) string {
 
 func (v *town) deployAll(t *testing.T) {
 	since := v.now()
-	every := func(c muster.Check) []muster.Check {
+	every := func(c model.Check) []model.Check {
 		c.Interval = time.Second
-		return []muster.Check{c}
+		return []model.Check{c}
 	}
 	for _, n := range v.kinds {
-		for _, in := range []muster.DeployServiceInput{
+		for _, in := range []model.DeployServiceInput{
 			{
 				Name: "site", DeployURL: v.web + "site.tar.gz", SHA256: sumOf(v.shelf.files["site.tar.gz"]), Port: 8080,
 				Command: []string{"httpd", "-f", "-p", "8080", "-h", "pages"},
 				Checks: append(
-					every(muster.Check{Name: "page", Kind: muster.HTTPCheck, Body: sitePage}),
-					muster.Check{Name: "plugin", Kind: muster.ExecCheck, Command: []string{"plugin"}},
+					every(model.Check{Name: "page", Kind: model.HTTPCheck, Body: sitePage}),
+					model.Check{Name: "plugin", Kind: model.ExecCheck, Command: []string{"plugin"}},
 				),
 			},
 			{
 				Name: "program", DeployURL: v.web + "program.tar.zst", SHA256: strings.ToUpper(sumOf(v.shelf.files["program.tar.zst"])), Port: 8081,
-				Command: []string{"webapp"}, Env: muster.Map{"NAME": "program", "SECRET": v.secretOf(n)},
-				Checks: every(muster.Check{Name: "health", Kind: muster.HTTPCheck, Path: "/health", FailAfter: 3}),
+				Command: []string{"webapp"}, Env: model.Map{"NAME": "program", "SECRET": v.secretOf(n)},
+				Checks: every(model.Check{Name: "health", Kind: model.HTTPCheck, Path: "/health", FailAfter: 3}),
 			},
 			{
 				Name: "lone", DeployURL: v.web + "webapp", Port: 8082,
-				Env: muster.Map{"NAME": "lone", "SECRET": v.secretOf(n)},
+				Env: model.Map{"NAME": "lone", "SECRET": v.secretOf(n)},
 			},
 		} {
-			in.Publish = &muster.Published{Protocol: muster.TCP}
+			in.Publish = &model.Published{Protocol: model.TCP}
 			v.running[n][in.Name] = v.deploy(n, in)
 		}
 	}
@@ -204,7 +204,7 @@ func (v *town) deployAll(t *testing.T) {
 			if want := sumOf(v.shelf.files[path.Base(s.DeployURL)]); v.running[n][name].SHA256 != want {
 				t.Errorf("%s on %s is made of %q, want %q", name, n.id(), v.running[n][name].SHA256, want)
 			}
-			if got := v.turns(since, &muster.HealthFilter{ServiceID: &s.ID}); !slices.Equal(got, []string{"service UNKNOWN", "service HEALTHY"}) {
+			if got := v.turns(since, &model.HealthFilter{ServiceID: &s.ID}); !slices.Equal(got, []string{"service UNKNOWN", "service HEALTHY"}) {
 				t.Errorf("%s on %s was deployed by the changes of health %q", name, n.id(), got)
 			}
 		}
@@ -280,7 +280,7 @@ func (v *town) oneIsKilled(t *testing.T) {
 			if *after.PID == *before.PID {
 				t.Errorf("%s on %s has the same process", name, n.id())
 			}
-			if got := v.turns(since, &muster.HealthFilter{ServiceID: &before.ID}); !slices.Equal(got, []string{"service UNHEALTHY", "service HEALTHY"}) {
+			if got := v.turns(since, &model.HealthFilter{ServiceID: &before.ID}); !slices.Equal(got, []string{"service UNHEALTHY", "service HEALTHY"}) {
 				t.Errorf("the changes of health of %s on %s were %q", name, n.id(), got)
 			}
 			v.running[n][name] = after
@@ -293,10 +293,10 @@ func (v *town) oneIsKilled(t *testing.T) {
 }
 
 // written is all that a service has written.
-func (v *town) written(id muster.ServiceID) string {
+func (v *town) written(id model.ServiceID) string {
 	v.t.Helper()
 	var all strings.Builder
-	err := v.api.ServiceLogs(v.t.Context(), id, client.LogOptions{}, func(p muster.LogPiece) error {
+	err := v.api.ServiceLogs(v.t.Context(), id, client.LogOptions{}, func(p model.LogPiece) error {
 		all.WriteString(p.Text)
 		return nil
 	})
@@ -332,15 +332,15 @@ func (v *town) checkFails(t *testing.T) {
 	for _, n := range v.kinds {
 		s, since := v.running[n]["program"], v.now()
 		v.ask(n, http.MethodPost, "/break")
-		sick := v.become(s, "unhealthy", func(s *client.Service) bool { return s.Health == muster.HealthBad })
+		sick := v.become(s, "unhealthy", func(s *client.Service) bool { return s.Health == model.HealthBad })
 		if failed, err := strconv.Atoi(v.ask(n, http.MethodGet, "/failed")); err != nil || failed < 3 {
 			t.Errorf("on %s it is UNHEALTHY after %d failures, %v, want 3", n.id(), failed, err)
 		}
 		r := sick.CheckResults
-		if len(r) != 1 || r[0].Status != muster.CheckCritical || !strings.Contains(r[0].Output, "503") || r[0].Since == nil {
+		if len(r) != 1 || r[0].Status != model.CheckCritical || !strings.Contains(r[0].Output, "503") || r[0].Since == nil {
 			t.Errorf("on %s its checks found %+v", n.id(), r)
 		}
-		if sick.Status != muster.ServiceRunning || sick.UnhealthyBecause == nil || !strings.Contains(sick.UnhealthyBecause.Reason, "its check health is CRITICAL") {
+		if sick.Status != model.ServiceRunning || sick.UnhealthyBecause == nil || !strings.Contains(sick.UnhealthyBecause.Reason, "its check health is CRITICAL") {
 			t.Errorf("on %s it is %s because of %+v", n.id(), sick.Status, sick.UnhealthyBecause)
 		}
 		v.ask(n, http.MethodPost, "/mend")
@@ -348,7 +348,7 @@ func (v *town) checkFails(t *testing.T) {
 		if *well.PID != *s.PID || well.UnhealthyBecause != nil {
 			t.Errorf("on %s it is %+v", n.id(), well)
 		}
-		if got := v.turns(since, &muster.HealthFilter{ServiceID: &s.ID}); !slices.Equal(got, []string{"service UNHEALTHY", "service HEALTHY"}) {
+		if got := v.turns(since, &model.HealthFilter{ServiceID: &s.ID}); !slices.Equal(got, []string{"service UNHEALTHY", "service HEALTHY"}) {
 			t.Errorf("on %s the changes of health were %q", n.id(), got)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // secretsStay looks for a value of an environment wherever the first host's agent and the server could have left it. The
@@ -62,26 +62,26 @@ func (v *town) secretsStay(t *testing.T) {
 // wrongIsRefused asks for what cannot be, and what only the node can know.
 func (v *town) wrongIsRefused(t *testing.T) {
 	n := v.light[0]
-	stopped := v.launch(n, muster.Nano, muster.Stopped, "exit 0")
+	stopped := v.launch(n, model.Nano, model.Stopped, "exit 0")
 	taken := v.running[n]["site"].Publish.Port
 	for name, c := range map[string]struct {
-		change func(*muster.DeployServiceInput)
-		code   muster.Code
+		change func(*model.DeployServiceInput)
+		code   model.Code
 		says   string
 	}{
-		"a stopped instance":       {func(in *muster.DeployServiceInput) { in.InstanceID = &stopped.ID }, muster.Conflict, "start it first, with muster instance start"},
-		"a port of another":        {func(in *muster.DeployServiceInput) { in.Publish.Port = taken }, muster.Conflict, "choose another"},
-		"a name of 300 characters": {func(in *muster.DeployServiceInput) { in.Name = strings.Repeat("x", 300) }, muster.Invalid, "name"},
-		"a variable with a NUL":    {func(in *muster.DeployServiceInput) { in.Env = muster.Map{"A": "a\x00b"} }, muster.Invalid, "env"},
-		"a variable with a line":   {func(in *muster.DeployServiceInput) { in.Env = muster.Map{"A\nB": "a"} }, muster.Invalid, "env"},
-		"a check too often": {func(in *muster.DeployServiceInput) {
-			in.Checks = []muster.Check{{Name: "c", Kind: muster.TCPCheck, Interval: time.Millisecond}}
-		}, muster.Invalid, "interval"},
+		"a stopped instance":       {func(in *model.DeployServiceInput) { in.InstanceID = &stopped.ID }, model.Conflict, "start it first, with muster instance start"},
+		"a port of another":        {func(in *model.DeployServiceInput) { in.Publish.Port = taken }, model.Conflict, "choose another"},
+		"a name of 300 characters": {func(in *model.DeployServiceInput) { in.Name = strings.Repeat("x", 300) }, model.Invalid, "name"},
+		"a variable with a NUL":    {func(in *model.DeployServiceInput) { in.Env = model.Map{"A": "a\x00b"} }, model.Invalid, "env"},
+		"a variable with a line":   {func(in *model.DeployServiceInput) { in.Env = model.Map{"A\nB": "a"} }, model.Invalid, "env"},
+		"a check too often": {func(in *model.DeployServiceInput) {
+			in.Checks = []model.Check{{Name: "c", Kind: model.TCPCheck, Interval: time.Millisecond}}
+		}, model.Invalid, "interval"},
 	} {
-		in := muster.DeployServiceInput{InstanceID: &v.in[n].ID, Name: "wrong", Command: []string{"sleep", "600"}, Port: 9000, Publish: &muster.Published{Protocol: muster.TCP}}
+		in := model.DeployServiceInput{InstanceID: &v.in[n].ID, Name: "wrong", Command: []string{"sleep", "600"}, Port: 9000, Publish: &model.Published{Protocol: model.TCP}}
 		c.change(&in)
 		_, err := v.api.DeployService(t.Context(), in)
-		if muster.CodeOf(err) != c.code || !strings.Contains(fmt.Sprint(err), c.says) {
+		if model.CodeOf(err) != c.code || !strings.Contains(fmt.Sprint(err), c.says) {
 			t.Errorf("%s: %v, want %s with %q", name, err, c.code, c.says)
 		}
 	}
@@ -92,21 +92,21 @@ func (v *town) wrongIsRefused(t *testing.T) {
 // portOfAnother deploys a service for a port at which something else of its instance answers: it is never well by that.
 func (v *town) portOfAnother(t *testing.T, n hostNode) {
 	const port = 9100
-	squatter := v.deploy(n, muster.DeployServiceInput{Name: "squatter", Command: []string{"httpd", "-f", "-p", fmt.Sprint(port)}})
+	squatter := v.deploy(n, model.DeployServiceInput{Name: "squatter", Command: []string{"httpd", "-f", "-p", fmt.Sprint(port)}})
 	v.become(squatter, "healthy", healthy)
 	until(t, "the squatter listens", func() bool {
 		out, _ := n.within(*v.in[n].PID, fmt.Sprintf("netstat -ltn | grep -c :%d", port)).Output()
 		return strings.TrimSpace(string(out)) == "1"
 	})
-	s := v.deploy(n, muster.DeployServiceInput{
-		Name: "second", Command: []string{"sleep", "600"}, Port: port, Restart: &muster.RestartPolicy{When: muster.RestartNever},
-		Checks: []muster.Check{{Name: "up", Kind: muster.TCPCheck}},
+	s := v.deploy(n, model.DeployServiceInput{
+		Name: "second", Command: []string{"sleep", "600"}, Port: port, Restart: &model.RestartPolicy{When: model.RestartNever},
+		Checks: []model.Check{{Name: "up", Kind: model.TCPCheck}},
 	})
-	s = v.become(s, "failed", func(s *client.Service) bool { return s.Status == muster.ServiceFailed })
+	s = v.become(s, "failed", func(s *client.Service) bool { return s.Status == model.ServiceFailed })
 	if want := "another process of the instance already listens on it: stop that process, or choose another port"; !strings.Contains(s.StatusReason, want) {
 		t.Errorf("it failed because %q, want %q", s.StatusReason, want)
 	}
-	if s.Health != muster.HealthBad || s.StartedAt != nil {
+	if s.Health != model.HealthBad || s.StartedAt != nil {
 		t.Errorf("it is %s, and ran from %v", s.Health, s.StartedAt)
 	}
 	v.removeAll([]*client.Service{s, squatter})
@@ -123,9 +123,9 @@ func (v *town) portOfANeighbour(t *testing.T, n hostNode) {
 		out, _ := n.on("ss", "-Hltn", "sport = :30500").Output()
 		return len(out) > 0
 	})
-	s := v.deploy(n, muster.DeployServiceInput{Name: "late", Command: []string{"sleep", "600"}, Port: 9000, Publish: &muster.Published{Port: 30500, Protocol: muster.TCP}})
-	s = v.become(s, "unhealthy", func(s *client.Service) bool { return s.Health == muster.HealthBad })
-	if want := "a process on this node uses port 30500/TCP: choose another port"; s.Status != muster.ServiceRunning || !strings.Contains(s.HealthReason, want) {
+	s := v.deploy(n, model.DeployServiceInput{Name: "late", Command: []string{"sleep", "600"}, Port: 9000, Publish: &model.Published{Port: 30500, Protocol: model.TCP}})
+	s = v.become(s, "unhealthy", func(s *client.Service) bool { return s.Health == model.HealthBad })
+	if want := "a process on this node uses port 30500/TCP: choose another port"; s.Status != model.ServiceRunning || !strings.Contains(s.HealthReason, want) {
 		t.Errorf("it is %s because %q, want %q in it", s.Status, s.HealthReason, want)
 	}
 	_ = neighbour.Process.Kill()
@@ -138,12 +138,12 @@ func (v *town) portOfANeighbour(t *testing.T, n hostNode) {
 func (v *town) checkHangs(t *testing.T) {
 	n := v.light[0]
 	const nap = "86397.5"
-	s := v.deploy(n, muster.DeployServiceInput{Name: "hangs", Command: []string{"sleep", "600"}, Checks: []muster.Check{{
-		Name: "nap", Kind: muster.ExecCheck, Interval: time.Minute, Timeout: time.Second,
+	s := v.deploy(n, model.DeployServiceInput{Name: "hangs", Command: []string{"sleep", "600"}, Checks: []model.Check{{
+		Name: "nap", Kind: model.ExecCheck, Interval: time.Minute, Timeout: time.Second,
 		Command: []string{"sh", "-c", "setsid sleep " + nap + " & sleep " + nap + " & echo asleep; sleep " + nap},
 	}}})
 	s = v.become(s, "looked at", func(s *client.Service) bool { return len(s.CheckResults) == 1 && s.CheckResults[0].At != nil })
-	if r := s.CheckResults[0]; r.Status == muster.CheckOK || r.Status == muster.CheckWarning || !strings.Contains(r.Output, "asleep") || !strings.Contains(r.Output, "1s") || healthy(s) {
+	if r := s.CheckResults[0]; r.Status == model.CheckOK || r.Status == model.CheckWarning || !strings.Contains(r.Output, "asleep") || !strings.Contains(r.Output, "1s") || healthy(s) {
 		t.Errorf("it is %s, and its check found %+v", s.Health, r)
 	}
 	if found := inProcesses(t, []planted{ofText("a nap", nap)}); len(found) > 0 {
@@ -172,7 +172,7 @@ func (v *town) agentsAreKilled(t *testing.T) {
 		again := v.await(n, node.Incarnation+1)
 		for name, before := range was {
 			after := v.become(before, "looked at again", func(s *client.Service) bool {
-				return !slices.ContainsFunc(s.CheckResults, func(r muster.CheckResult) bool { return r.At == nil || r.At.Before(again.RegisteredAt) })
+				return !slices.ContainsFunc(s.CheckResults, func(r model.CheckResult) bool { return r.At == nil || r.At.Before(again.RegisteredAt) })
 			})
 			if *after.PID != *before.PID || after.Revision != before.Revision || !healthy(after) {
 				t.Errorf("after the kill of the agent %s on %s is %+v, before %+v", name, n.id(), after, before)
@@ -200,19 +200,19 @@ func (v *town) cableIsPulled(t *testing.T) {
 	v.net.link(t, n.k, "down")
 	until(t, "the node is UNHEALTHY", func() bool {
 		node, err := v.api.Node(t.Context(), n.id())
-		return err == nil && node.Status == muster.Unhealthy
+		return err == nil && node.Status == model.Unhealthy
 	})
 	for name := range v.running[n] {
 		s := v.seen(n, name)
-		if s.Health != muster.HealthBad || s.UnhealthyBecause == nil || !strings.Contains(s.UnhealthyBecause.Reason, "its node light1 is UNHEALTHY") || s.UnhealthyBecause.Silence == nil {
+		if s.Health != model.HealthBad || s.UnhealthyBecause == nil || !strings.Contains(s.UnhealthyBecause.Reason, "its node light1 is UNHEALTHY") || s.UnhealthyBecause.Silence == nil {
 			t.Errorf("%s is %s because of %+v", name, s.Health, s.UnhealthyBecause)
 		}
 	}
-	_, err := v.api.DeployService(t.Context(), muster.DeployServiceInput{InstanceID: &v.in[n].ID, Name: "cut", Command: []string{"true"}})
-	if muster.CodeOf(err) != muster.Conflict || !strings.Contains(err.Error(), "wait until it is back") {
+	_, err := v.api.DeployService(t.Context(), model.DeployServiceInput{InstanceID: &v.in[n].ID, Name: "cut", Command: []string{"true"}})
+	if model.CodeOf(err) != model.Conflict || !strings.Contains(err.Error(), "wait until it is back") {
 		t.Errorf("a deploy while the node is cut off: %v", err)
 	}
-	of := &muster.HealthFilter{ServiceID: &before.ID}
+	of := &model.HealthFilter{ServiceID: &before.ID}
 	if got := v.turns(since, of); !slices.Equal(got, []string{"node UNHEALTHY"}) {
 		t.Errorf("the changes of health were %q", got)
 	}
@@ -240,16 +240,16 @@ func (v *town) instanceRestarts(t *testing.T) {
 		if _, err := v.api.StopInstance(t.Context(), id); err != nil {
 			t.Fatal(err)
 		}
-		v.settle(v.in[n], muster.Stopped)
+		v.settle(v.in[n], model.Stopped)
 		for name := range v.running[n] {
-			if s := v.seen(n, name); s.Status != muster.ServicePending || s.Health != muster.HealthBad || s.PID != nil {
+			if s := v.seen(n, name); s.Status != model.ServicePending || s.Health != model.HealthBad || s.PID != nil {
 				t.Errorf("in a stopped instance on %s %s is %+v", n.id(), name, s)
 			}
 		}
 		if _, err := v.api.StartInstance(t.Context(), id); err != nil {
 			t.Fatal(err)
 		}
-		v.in[n] = v.settle(v.in[n], muster.Running)
+		v.in[n] = v.settle(v.in[n], model.Running)
 		for name, s := range v.running[n] {
 			v.running[n][name] = v.become(s, "healthy", healthy)
 			if v.running[n][name].Publish.Port != s.Publish.Port {

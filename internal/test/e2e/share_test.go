@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // crowd is a server with one node that has brought many machines along.
@@ -28,8 +28,8 @@ func newCrowd(t *testing.T, machines int) *crowd {
 	s.start()
 	input := crashNode(0)
 	for k := range machines {
-		input.Instances = append(input.Instances, muster.InstanceReportInput{
-			Machine: fmt.Sprintf("elsewhere-i-%d-1", k+1), Epoch: "elsewhere", ID: muster.InstanceIDOf(int64(k + 1)), Generation: 1, Status: muster.Running,
+		input.Instances = append(input.Instances, model.InstanceReportInput{
+			Machine: fmt.Sprintf("elsewhere-i-%d-1", k+1), Epoch: "elsewhere", ID: model.InstanceIDOf(int64(k + 1)), Generation: 1, Status: model.Running,
 		})
 	}
 	api := s.client()

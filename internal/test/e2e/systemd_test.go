@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster/internal/testhost"
+	"github.com/muster-cloud/muster/internal/test/testhost"
 )
 
 // node is a host of systemd's with a server and an agent, installed as docs/install.md says.

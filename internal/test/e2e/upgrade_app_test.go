@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
 )
 
 // keepApps deploys two apps that note each start in their volume, and stops one. The function that it returns checks
@@ -21,23 +21,23 @@ func (u *upgrade) keepApps() func() {
 	u.awaitStarts(running, 1)
 	u.awaitStarts(stopped, 1)
 	u.succeeds(u.api.StopApp(ctx, stopped.ID))
-	u.awaitApp(stopped, muster.AppStopped)
+	u.awaitApp(stopped, model.AppStopped)
 	if load.IsFull() {
 		u.succeeds(u.api.SetVolumeBackupKey(ctx, "", false))
 		u.awaitJob(u.api.BackUpVolume(ctx, "running"))
 	}
 	return func() {
-		for _, a := range []*client.App{u.awaitApp(running, muster.AppRunning), u.awaitApp(stopped, muster.AppStopped)} {
+		for _, a := range []*client.App{u.awaitApp(running, model.AppRunning), u.awaitApp(stopped, model.AppStopped)} {
 			if starts := u.startsIn(a.Name); starts != 1 || a.LatestRelease != 1 {
 				u.t.Fatalf("the %s app has %d starts and %d releases, want one of each", a.Name, starts, a.LatestRelease)
 			}
 		}
-		u.succeeds(u.api.RestartApp(ctx, muster.RestartAppInput{ID: running.ID}))
+		u.succeeds(u.api.RestartApp(ctx, model.RestartAppInput{ID: running.ID}))
 		u.succeeds(u.api.StartApp(ctx, stopped.ID))
 		u.awaitStarts(running, 2)
 		u.awaitStarts(stopped, 2)
 		if load.IsFull() {
-			u.awaitJob(u.api.RestoreVolume(ctx, muster.RestoreVolumeInput{Name: "running", As: "restored"}))
+			u.awaitJob(u.api.RestoreVolume(ctx, model.RestoreVolumeInput{Name: "running", As: "restored"}))
 			if starts := u.startsIn("restored"); starts != 1 {
 				u.t.Errorf("the backup of before the upgrade has %d starts, want 1", starts)
 			}
@@ -56,9 +56,9 @@ func (u *upgrade) succeeds(_ any, err error) {
 
 func (u *upgrade) deployWithVolume(name string) *client.App {
 	u.t.Helper()
-	made, err := u.api.DeployApp(u.t.Context(), muster.DeployAppInput{Name: name, AppSettings: muster.AppSettings{
-		Type:      new(muster.Nano),
-		Volumes:   []muster.VolumeMount{{Name: name, Path: "/data"}},
+	made, err := u.api.DeployApp(u.t.Context(), model.DeployAppInput{Name: name, AppSettings: model.AppSettings{
+		Type:      new(model.Nano),
+		Volumes:   []model.VolumeMount{{Name: name, Path: "/data"}},
 		Command:   []string{"/bin/sh", "-ec", "echo start >>/data/starts; exec sleep 3600"},
 		StableFor: new(100 * time.Millisecond),
 		DrainFor:  new(100 * time.Millisecond),
@@ -79,10 +79,10 @@ func (u *upgrade) startsIn(volume string) (starts int) {
 func (u *upgrade) awaitStarts(a *client.App, want int) {
 	u.t.Helper()
 	until(u.t, fmt.Sprintf("the volume %s has %d starts", a.Name, want), func() bool { return u.startsIn(a.Name) == want })
-	u.awaitApp(a, muster.AppRunning)
+	u.awaitApp(a, model.AppRunning)
 }
 
-func (u *upgrade) awaitApp(a *client.App, want muster.AppStatus) (now *client.App) {
+func (u *upgrade) awaitApp(a *client.App, want model.AppStatus) (now *client.App) {
 	u.t.Helper()
 	until(u.t, fmt.Sprintf("the app %s is %s", a.Name, want), func() bool {
 		var err error
@@ -92,14 +92,14 @@ func (u *upgrade) awaitApp(a *client.App, want muster.AppStatus) (now *client.Ap
 	return now
 }
 
-func (u *upgrade) awaitJob(job *muster.VolumeJob, err error) {
+func (u *upgrade) awaitJob(job *model.VolumeJob, err error) {
 	u.t.Helper()
 	u.succeeds(job, err)
 	until(u.t, "the job "+job.ID+" has succeeded", func() bool {
 		now, err := u.api.VolumeJob(u.t.Context(), job.ID)
-		if err == nil && now.Status == muster.JobFailed {
+		if err == nil && now.Status == model.JobFailed {
 			u.t.Fatal(now.StatusReason)
 		}
-		return err == nil && now.Status == muster.JobSucceeded
+		return err == nil && now.Status == model.JobSucceeded
 	})
 }

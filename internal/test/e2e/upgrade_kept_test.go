@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // kept is a service that runs on a node before the upgrade, and has to run on.
@@ -29,8 +29,8 @@ func (u *upgrade) keep() {
 		var s *client.Service
 		until(u.t, "the service on "+k.node.id()+" is HEALTHY", func() bool {
 			var err error
-			s, err = u.api.Service(u.t.Context(), muster.ServiceID(u.made["deploy-"+k.node.id()]))
-			return err == nil && s.Status == muster.ServiceRunning && s.Health == muster.HealthOK
+			s, err = u.api.Service(u.t.Context(), model.ServiceID(u.made["deploy-"+k.node.id()]))
+			return err == nil && s.Status == model.ServiceRunning && s.Health == model.HealthOK
 		})
 		k.service = s
 		k.instance = u.instanceOf(s)
@@ -41,7 +41,7 @@ func (u *upgrade) keep() {
 
 func (u *upgrade) instanceOf(s *client.Service) *client.Instance {
 	u.t.Helper()
-	i, err := u.api.Instance(u.t.Context(), muster.InstanceID(s.InstanceID))
+	i, err := u.api.Instance(u.t.Context(), model.InstanceID(s.InstanceID))
 	if err != nil {
 		u.t.Fatal(err)
 	}
@@ -52,33 +52,33 @@ func (u *upgrade) instanceOf(s *client.Service) *client.Instance {
 // time, and has to answer with that ever after.
 func (u *upgrade) request(l *lightNode) {
 	u.t.Helper()
-	id, size := l.id(), muster.Nano
-	s, err := u.api.DeployService(u.t.Context(), muster.DeployServiceInput{
-		Type: &size, NodeID: &id, Name: "web", Port: 80, Publish: &muster.Published{Protocol: muster.TCP},
+	id, size := l.id(), model.Nano
+	s, err := u.api.DeployService(u.t.Context(), model.DeployServiceInput{
+		Type: &size, NodeID: &id, Name: "web", Port: 80, Publish: &model.Published{Protocol: model.TCP},
 		Command:   []string{"/bin/sh", "-c", "mkdir -p /tmp/www && echo here >/tmp/www/index.html && exec httpd -f -p 80 -h /tmp/www"},
-		Env:       muster.Map{"MODE": "kept"},
-		Checks:    []muster.Check{{Name: "page", Kind: muster.HTTPCheck, Interval: muster.MinCheckInterval}},
+		Env:       model.Map{"MODE": "kept"},
+		Checks:    []model.Check{{Name: "page", Kind: model.HTTPCheck, Interval: model.MinCheckInterval}},
 		RequestID: "deploy-" + id,
 	})
 	if err != nil {
 		u.t.Fatalf("%v: deploy to %s: %v", u.phase.Load(), id, err)
 	}
 	u.same("deploy-"+id, string(s.ID))
-	announced, err := u.api.RegisterService(u.t.Context(), muster.RegisterServiceInput{
-		InstanceID: muster.InstanceID(s.InstanceID), Name: "announced", RequestID: "register-" + id,
+	announced, err := u.api.RegisterService(u.t.Context(), model.RegisterServiceInput{
+		InstanceID: model.InstanceID(s.InstanceID), Name: "announced", RequestID: "register-" + id,
 	})
 	if err != nil {
 		u.t.Fatalf("%v: register a service on %s: %v", u.phase.Load(), id, err)
 	}
 	u.same("register-"+id, string(announced.ID))
-	i, err := u.api.LaunchInstance(u.t.Context(), muster.LaunchInstanceInput{
-		Type: muster.Nano, Name: "first", Image: "minimal", NodeID: &id, Command: []string{"true"}, RequestID: "launch-" + id,
+	i, err := u.api.LaunchInstance(u.t.Context(), model.LaunchInstanceInput{
+		Type: model.Nano, Name: "first", Image: "minimal", NodeID: &id, Command: []string{"true"}, RequestID: "launch-" + id,
 	})
 	if err != nil {
 		u.t.Fatalf("%v: launch on %s: %v", u.phase.Load(), id, err)
 	}
 	u.same("launch-"+id, string(i.ID))
-	made, err := u.api.CreateAccessKey(u.t.Context(), muster.CreateAccessKeyInput{Name: "for-" + id, Role: muster.Viewer, RequestID: "key-" + id})
+	made, err := u.api.CreateAccessKey(u.t.Context(), model.CreateAccessKeyInput{Name: "for-" + id, Role: model.Viewer, RequestID: "key-" + id})
 	if err != nil {
 		u.t.Fatalf("%v: make a key: %v", u.phase.Load(), err)
 	}
@@ -103,12 +103,12 @@ func (u *upgrade) judge() {
 			continue
 		}
 		i := u.instanceOf(s)
-		if i.Status != muster.Running || i.Generation != k.instance.Generation {
+		if i.Status != model.Running || i.Generation != k.instance.Generation {
 			u.t.Errorf("the instance %s on %s is %s in its generation %d, %s; before it was RUNNING in %d",
 				i.ID, k.node.id(), i.Status, i.Generation, i.StatusReason, k.instance.Generation)
 			continue
 		}
-		if s.Status != muster.ServiceRunning || s.Health != muster.HealthOK || s.Restarts != 0 {
+		if s.Status != model.ServiceRunning || s.Health != model.HealthOK || s.Restarts != 0 {
 			u.t.Errorf("the service %s on %s is %s and %s, %s, after %d restarts", s.ID, k.node.id(), s.Status, s.Health, s.StatusReason, s.Restarts)
 			continue
 		}

@@ -11,9 +11,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/test/load"
+	"github.com/muster-cloud/muster/model"
 )
 
 // requestAll requests the page of each kept service without a pause, by the port that its
@@ -57,7 +57,7 @@ func (u *upgrade) connections(k *kept) []byte {
 // The function that it returns ends that, and checks that there is one for each request.
 func (u *upgrade) launchAll() func() {
 	ctx, cancel := context.WithCancel(u.t.Context())
-	made := map[string]muster.InstanceID{}
+	made := map[string]model.InstanceID{}
 	var all sync.WaitGroup
 	all.Go(func() {
 		for n := 0; ctx.Err() == nil; time.Sleep(load.Size[time.Duration](700, 100) * time.Millisecond) {
@@ -84,22 +84,22 @@ func (u *upgrade) launchAll() func() {
 // busy reports whether a few instances of the load have not ended yet: a machine that is
 // slow gets fewer.
 func (u *upgrade) busy(ctx context.Context) bool {
-	page, err := u.api.Instances(ctx, &muster.InstanceFilter{
-		Status: []muster.InstanceStatus{muster.Pending, muster.Provisioning, muster.Running}, Labels: muster.Map{"load": "yes"},
-	}, muster.PageInput{})
+	page, err := u.api.Instances(ctx, &model.InstanceFilter{
+		Status: []model.InstanceStatus{model.Pending, model.Provisioning, model.Running}, Labels: model.Map{"load": "yes"},
+	}, model.PageInput{})
 	return err == nil && len(page.Edges) >= 4
 }
 
 // insist launches with a requestId until it is acknowledged.
-func (u *upgrade) insist(request string) muster.InstanceID {
+func (u *upgrade) insist(request string) model.InstanceID {
 	for u.t.Context().Err() == nil {
-		i, err := u.api.LaunchInstance(u.t.Context(), muster.LaunchInstanceInput{
-			Type: muster.Nano, Name: request, Image: "minimal", Command: []string{"true"}, Queue: true, Labels: muster.Map{"load": "yes"}, RequestID: request,
+		i, err := u.api.LaunchInstance(u.t.Context(), model.LaunchInstanceInput{
+			Type: model.Nano, Name: request, Image: "minimal", Command: []string{"true"}, Queue: true, Labels: model.Map{"load": "yes"}, RequestID: request,
 		})
 		if err == nil {
 			return i.ID
 		}
-		if muster.CodeOf(err) != muster.Unavailable {
+		if model.CodeOf(err) != model.Unavailable {
 			u.t.Errorf("%v: the launch %s: %v", u.phase.Load(), request, err)
 			return ""
 		}
@@ -108,9 +108,9 @@ func (u *upgrade) insist(request string) muster.InstanceID {
 }
 
 // launched waits for the end of each launched instance: each has run once.
-func (u *upgrade) launched(made map[string]muster.InstanceID) {
-	found := map[string]muster.InstanceID{}
-	for i, err := range u.api.AllInstances(u.t.Context(), &muster.InstanceFilter{Labels: muster.Map{"load": "yes"}}) {
+func (u *upgrade) launched(made map[string]model.InstanceID) {
+	found := map[string]model.InstanceID{}
+	for i, err := range u.api.AllInstances(u.t.Context(), &model.InstanceFilter{Labels: model.Map{"load": "yes"}}) {
 		if err != nil {
 			u.t.Error(err)
 			return
@@ -119,7 +119,7 @@ func (u *upgrade) launched(made map[string]muster.InstanceID) {
 			u.t.Errorf("the launch %s made both %s and %s", i.Name, other, i.ID)
 		}
 		found[i.Name] = i.ID
-		if ended := u.settle(i, muster.Stopped); ended.Generation != 1 {
+		if ended := u.settle(i, model.Stopped); ended.Generation != 1 {
 			u.t.Errorf("%s of the launch %s was started %d times", i.ID, i.Name, ended.Generation)
 		}
 	}
@@ -146,11 +146,11 @@ func (u *upgrade) watchAll() func() {
 	ctx, cancel := context.WithCancel(u.t.Context())
 	var mu sync.Mutex
 	var all sync.WaitGroup
-	seen := map[muster.ChangeKind][]seenEvent{}
+	seen := map[model.ChangeKind][]seenEvent{}
 	each := func(e client.Event) error {
 		mu.Lock()
 		defer mu.Unlock()
-		if e.Type == muster.EventChange {
+		if e.Type == model.EventChange {
 			seen[e.Kind] = append(seen[e.Kind], seenEvent{e.Revision, e.ObjectID, e.PreviousStatus, e.Status})
 		}
 		return nil
@@ -190,8 +190,8 @@ func (u *upgrade) watchAll() func() {
 }
 
 // changesSince returns the logged changes of nodes, instances and services.
-func (u *upgrade) changesSince(cursor string) map[muster.ChangeKind][]seenEvent {
-	all := map[muster.ChangeKind][]seenEvent{}
+func (u *upgrade) changesSince(cursor string) map[model.ChangeKind][]seenEvent {
+	all := map[model.ChangeKind][]seenEvent{}
 	for more := true; more; {
 		page, err := u.api.Changes(u.t.Context(), client.ChangesInput{Since: cursor, First: 100})
 		if err != nil {
@@ -199,7 +199,7 @@ func (u *upgrade) changesSince(cursor string) map[muster.ChangeKind][]seenEvent 
 		}
 		for _, e := range page.Edges {
 			switch c := e.Node; c.Kind {
-			case muster.KindNode, muster.KindInstance, muster.KindService:
+			case model.KindNode, model.KindInstance, model.KindService:
 				all[c.Kind] = append(all[c.Kind], seenEvent{c.Revision, c.ObjectID, c.PreviousStatus, c.Status})
 			}
 		}

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
 
@@ -19,7 +19,7 @@ import (
 func (u *upgrade) addServers(program string) {
 	t, ctx := u.t, u.t.Context()
 	u.phase.Store("while servers joined")
-	token, err := u.api.CreateJoinToken(ctx, muster.CreateJoinTokenInput{Server: true, Uses: new(2)})
+	token, err := u.api.CreateJoinToken(ctx, model.CreateJoinTokenInput{Server: true, Uses: new(2)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,12 +50,12 @@ func (u *upgrade) startOtherServer(l *lightNode, program string, flags ...string
 }
 
 // awaitThreeServers returns the servers once all vote and are current.
-func (u *upgrade) awaitThreeServers() (all []*muster.Server) {
+func (u *upgrade) awaitThreeServers() (all []*model.Server) {
 	u.t.Helper()
 	until(u.t, "three servers vote", func() bool {
 		all, _ = u.api.Servers(u.t.Context())
 		return len(all) == 3 &&
-			!slices.ContainsFunc(all, func(s *muster.Server) bool { return !s.Votes || s.Status != muster.ServerCurrent })
+			!slices.ContainsFunc(all, func(s *model.Server) bool { return !s.Votes || s.Status != model.ServerCurrent })
 	})
 	return all
 }
@@ -64,7 +64,7 @@ func (u *upgrade) awaitThreeServers() (all []*muster.Server) {
 func (u *upgrade) upgradeServers() {
 	all := u.awaitThreeServers()
 	old := all[0].Version
-	next := slices.IndexFunc(all, func(s *muster.Server) bool { return s.Role == muster.ServerFollower })
+	next := slices.IndexFunc(all, func(s *model.Server) bool { return s.Role == model.ServerFollower })
 	for done := range 3 {
 		if next < 0 || all[next].Version != old {
 			u.t.Fatalf("after %d upgrades the cluster names no server of version %s as the next", done, old)
@@ -80,10 +80,10 @@ func (u *upgrade) upgradeServers() {
 		}
 		until(u.t, name+" has another version", func() bool {
 			all = u.awaitThreeServers()
-			return slices.ContainsFunc(all, func(s *muster.Server) bool { return s.Name == name && s.Version != old })
+			return slices.ContainsFunc(all, func(s *model.Server) bool { return s.Name == name && s.Version != old })
 		})
 		u.settled("after the server " + name + " was upgraded")
-		next = slices.IndexFunc(all, func(s *muster.Server) bool { return s.UpgradeNext })
+		next = slices.IndexFunc(all, func(s *model.Server) bool { return s.UpgradeNext })
 	}
 }
 

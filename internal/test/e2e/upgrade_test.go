@@ -9,14 +9,14 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // firstRelease has neither apps nor several servers.
 const firstRelease = "fc9f5b7"
 
-// lastRelease stands for the commit of the baseline of internal/compat.
+// lastRelease stands for the commit of the baseline of internal/test/compat.
 const lastRelease = ""
 
 // releasedProgram returns the program of a release, which is built from history unless it is in the cache.
@@ -182,6 +182,6 @@ func (u *upgrade) settled(phase string) {
 	u.t.Helper()
 	u.phase.Store(phase)
 	for _, l := range u.light {
-		u.launch(l, muster.Nano, muster.Stopped, "true")
+		u.launch(l, model.Nano, model.Stopped, "true")
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // backupSite has the app notes, whose replica counts in two files of its volume. The second is never ahead of the first,
@@ -54,7 +54,7 @@ func (s *appSite) deployNotes(more ...string) {
 }
 
 // in runs a script in the replica of an app.
-func (s *appSite) in(app muster.AppID, script string) string {
+func (s *appSite) in(app model.AppID, script string) string {
 	s.t.Helper()
 	return strings.TrimSpace(s.mustCLI("exec", string(s.replicas(app)[0].InstanceID), "--", "sh", "-c", script))
 }
@@ -212,10 +212,10 @@ func TestBackups_UnderSystemd(t *testing.T) {
 	s.prints("restorable, as of", "volume", "verify", "notes")
 
 	before, mend := s.replicas("notes")[0], s.cut(s.heavy)
-	s.becomes("notes", muster.AppDegraded, "muster app recover notes")
+	s.becomes("notes", model.AppDegraded, "muster app recover notes")
 	time.Sleep(shortLoss.replace + time.Second) // until a lease would have expired
 	mend()
-	s.becomes("notes", muster.AppRunning, "")
+	s.becomes("notes", model.AppRunning, "")
 	if after := s.replicas("notes")[0]; after.ID != before.ID || *after.PID != *before.PID {
 		t.Errorf("the replica %+v has become %+v", before, after)
 	}

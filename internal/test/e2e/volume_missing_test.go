@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // TestVolumes_MissingDisk takes the disk of a volume away, brings it back, replaces it, and loses it. The disk is a
@@ -26,8 +26,8 @@ func TestVolumes_MissingDisk(t *testing.T) {
 		t.Errorf("the new volume has %q", files)
 	}
 	s.backUp("notes")
-	firstID := s.awaitVolume(muster.VolumePresent)
-	changeDisk := func(status muster.VolumeStatus, script string) {
+	firstID := s.awaitVolume(model.VolumePresent)
+	changeDisk := func(status model.VolumeStatus, script string) {
 		s.mustCLI("app", "stop", "notes", "--wait")
 		command(t, "sh", "-ec", script, place, disk)
 		s.awaitVolume(status)
@@ -37,14 +37,14 @@ func TestVolumes_MissingDisk(t *testing.T) {
 		t.Helper()
 		until(t, "notes runs", func() bool {
 			a, err := s.api.App(t.Context(), "notes")
-			return err == nil && a.Status == muster.AppRunning
+			return err == nil && a.Status == model.AppRunning
 		})
 		if rows := s.in("notes", "cat /data/rows"); rows != "customers" {
 			t.Fatalf("the app has %q", rows)
 		}
 	}
 
-	changeDisk(muster.VolumeReplaced, `umount "$0"`)
+	changeDisk(model.VolumeReplaced, `umount "$0"`)
 	s.fails("mount its disk", "volume", "backup", "notes")
 	s.fails("used by the app notes", "volume", "remove", "notes")
 	if list := s.mustCLI("volume", "list"); !regexp.MustCompile(`replaced +- +notes .* ago`).MatchString(list) {
@@ -53,32 +53,32 @@ func TestVolumes_MissingDisk(t *testing.T) {
 	command(t, "mount", "--bind", disk, place)
 	wantData()
 
-	changeDisk(muster.VolumeReplaced, `umount "$0"; cp "$1/rows" "$0"`)
+	changeDisk(model.VolumeReplaced, `umount "$0"; cp "$1/rows" "$0"`)
 	until(t, "why names the remedy", func() bool {
 		why, err := s.api.Why(t.Context(), "notes", 1)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return slices.ContainsFunc(why.Remedies, func(r muster.Remedy) bool { return r.Command == "mount -a" })
+		return slices.ContainsFunc(why.Remedies, func(r model.Remedy) bool { return r.Command == "mount -a" })
 	})
 	s.mustCLI("volume", "accept", "notes")
 	wantData()
 
-	changeDisk(muster.VolumeMissing, `rm -r "$0"`)
+	changeDisk(model.VolumeMissing, `rm -r "$0"`)
 	s.mustCLI("app", "recover", "notes")
 	wantData()
 	backups := s.mustCLI("volume", "list-backups", "notes", "-o", "json")
-	if id := s.awaitVolume(muster.VolumePresent); id == firstID || !strings.Contains(backups, firstID) {
+	if id := s.awaitVolume(model.VolumePresent); id == firstID || !strings.Contains(backups, firstID) {
 		t.Errorf("the volume had the id %q and has %q; its backups are %s", firstID, id, backups)
 	}
 }
 
 // awaitVolume waits until the volume notes has a status, and a size if it is present. It returns its id.
-func (s *backupSite) awaitVolume(status muster.VolumeStatus) (id string) {
+func (s *backupSite) awaitVolume(status model.VolumeStatus) (id string) {
 	s.t.Helper()
 	until(s.t, "the volume is "+string(status), func() bool {
 		for o, err := range s.api.AllVolumes(s.t.Context(), nil) {
-			if err == nil && o.Name == "notes" && o.Status == status && (status != muster.VolumePresent || o.Size != nil) {
+			if err == nil && o.Name == "notes" && o.Status == status && (status != model.VolumePresent || o.Size != nil) {
 				id = o.ID
 			}
 		}

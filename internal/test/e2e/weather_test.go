@@ -17,8 +17,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 )
 
 // The thresholds of DESIGN.md's table, scaled down; the real ones are tested
@@ -104,7 +104,7 @@ func newWeather(t *testing.T) *weather {
 	w.until("every node is registered", func() bool { return len(w.nodes()) == weatherAgents })
 	w.until("the start-up grace is over", func() bool {
 		h, err := api.ClusterHealth(t.Context())
-		return err == nil && h.Status == muster.ClusterHealthy
+		return err == nil && h.Status == model.ClusterHealthy
 	})
 	return w
 }
@@ -126,13 +126,13 @@ func (w *weather) watch() {
 func (w *weather) note(e client.Event) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.synced = w.synced || e.Type == muster.EventSynced
+	w.synced = w.synced || e.Type == model.EventSynced
 	name := e.ObjectID
 	if e.Node != nil {
 		name = string(e.Node.ID)
 	}
 	// A busy machine may make the server believe that it stood still, at any time.
-	if e.Type == muster.EventChange && e.PreviousStatus != e.Status && e.PreviousStatus != "" && name != string(muster.ExpiryPostponed) || name == string(muster.Brake) {
+	if e.Type == model.EventChange && e.PreviousStatus != e.Status && e.PreviousStatus != "" && name != string(model.ExpiryPostponed) || name == string(model.Brake) {
 		w.events = append(w.events, weatherEvent{fmt.Sprintf("%s %s>%s", name, e.PreviousStatus, e.Status), e.At})
 	}
 	return nil
@@ -221,7 +221,7 @@ func (w *weather) serverStandsStill(t *testing.T, before, after func()) {
 	}
 	after()
 	w.until("the server says that it stood still", func() bool {
-		changes, err := w.api.Changes(t.Context(), client.ChangesInput{Since: info.Cursor, ObjectID: string(muster.ExpiryPostponed)})
+		changes, err := w.api.Changes(t.Context(), client.ChangesInput{Since: info.Cursor, ObjectID: string(model.ExpiryPostponed)})
 		return err == nil && slices.ContainsFunc(changes.Edges, func(e client.ChangeEdge) bool { return strings.Contains(e.Node.Reason, "the server was paused") })
 	})
 	pass(2 * weatherUnhealthy) // a node that did not return would become UNHEALTHY now
@@ -235,7 +235,7 @@ func (w *weather) serverCutOff(t *testing.T) {
 	pass(weatherPrune + weatherUnhealthy)
 	w.wantExactly()
 	h, err := w.api.ClusterHealth(t.Context())
-	if err != nil || h.Brake.State != muster.Holds {
+	if err != nil || h.Brake.State != model.Holds {
 		t.Fatalf("after longer than the prune span the brake is %+v, %v", h, err)
 	}
 	w.net.link(t, hostServer, "up")
@@ -279,7 +279,7 @@ func (w *weather) databaseStalls(t *testing.T) {
 	}
 	pass(2*weatherUnhealthy - time.Since(began))
 	for _, n := range w.nodes() {
-		if n.LastSeen == nil || time.Since(*n.LastSeen) > weatherUnhealthy || n.Status != muster.Healthy {
+		if n.LastSeen == nil || time.Since(*n.LastSeen) > weatherUnhealthy || n.Status != model.Healthy {
 			t.Errorf("%s is %s and was last heard of at %v", n.ID, n.Status, n.LastSeen)
 		}
 	}
@@ -310,7 +310,7 @@ func (w *weather) realLoss(t *testing.T) {
 	if span := pruned.Sub(let); span < weatherPrune-weatherCommit || span > weatherPrune+weatherSlack {
 		t.Errorf("they were pruned %s after the brake ended instead of %s", span, weatherPrune)
 	}
-	if left := w.nodes(); len(left) != 2 || left[0].Status != muster.Healthy || left[1].Status != muster.Healthy {
+	if left := w.nodes(); len(left) != 2 || left[0].Status != model.Healthy || left[1].Status != model.Healthy {
 		t.Errorf("left are %+v", left)
 	}
 }

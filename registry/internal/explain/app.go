@@ -5,25 +5,25 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // App explains an app by its status and by the replicas that have a problem.
-func (e Explainer) App(a *muster.App) *muster.Why {
-	path := muster.AppPath(a.Project, a.Name)
-	w := e.begin(muster.KindApp, string(a.ID), path, e.AppVerdict(a))
-	w.Well = a.Status == muster.AppRunning || a.Status == muster.AppStopped
+func (e Explainer) App(a *model.App) *model.Why {
+	path := model.AppPath(a.Project, a.Name)
+	w := e.begin(model.KindApp, string(a.ID), path, e.AppVerdict(a))
+	w.Well = a.Status == model.AppRunning || a.Status == model.AppStopped
 	w.Summary = fmt.Sprintf("app %s (%s) is %s with %d of %d replicas ready",
 		path, a.ID, w.State, a.ReadyReplicas, a.Replicas)
 	switch {
 	case a.StatusReason != "":
 		w.because("%s", a.StatusReason)
-	case a.Status == muster.AppStopped:
+	case a.Status == model.AppStopped:
 		w.because("it was stopped")
 		w.changeApp(a, "Start "+path, "start", "start it: %s", "")
-	case w.Severity == muster.SeverityOK:
+	case w.Severity == model.SeverityOK:
 		w.because("all of its replicas run release %d and are healthy", a.CurrentRelease)
 	}
 	sick := w.replicas(a)
@@ -42,7 +42,7 @@ func (e Explainer) App(a *muster.App) *muster.Why {
 }
 
 // replicas adds the replicas that have a problem, and reports whether the app itself may be the cause of one.
-func (w answer) replicas(a *muster.App) (own bool) {
+func (w answer) replicas(a *model.App) (own bool) {
 	sick, _ := w.sickReplicas(a)
 	for _, s := range sick[:min(len(sick), named)] {
 		w.because("%s is %s: %s", s.Name, w.serviceState(s), w.serviceReason(s))
@@ -62,28 +62,28 @@ func (w answer) replicas(a *muster.App) (own bool) {
 }
 
 // changeApp advises a command of `muster app` whose mutation is the verb followed by App.
-func (w answer) changeApp(a *muster.App, title, verb, text, affects string) {
-	w.advise(muster.Remedy{
+func (w answer) changeApp(a *model.App, title, verb, text, affects string) {
+	w.advise(model.Remedy{
 		Title: title, Text: text, Affects: affects,
 		Command: "muster app " + verb + " " + w.Name, Mutation: mutation(verb+"App", "id", a.ID),
 	})
 }
 
 // room advises on replicas that fit on no node.
-func (w answer) room(a *muster.App) {
+func (w answer) room(a *model.App) {
 	if a.WaitingReplicas == 0 || !strings.Contains(a.StatusReason, " for room: ") {
 		return
 	}
 	if m := lacksImage.FindStringSubmatch(a.StatusReason); m != nil {
 		w.supplyImage(m[1])
 	}
-	w.advise(muster.Remedy{
+	w.advise(model.Remedy{
 		Title: "Add a machine", Text: "add a node, or free room on one", Command: "muster token create",
 	})
 	// The successor of a replica that is drained waits too, and no ready replica must end for it.
 	fit := max(a.Replicas-a.WaitingReplicas, a.ReadyReplicas)
 	if fit > 0 && fit < a.Replicas && (a.CurrentRelease == 0 || !a.RollsOut()) {
-		w.advise(muster.Remedy{
+		w.advise(model.Remedy{
 			Title: fmt.Sprintf("Scale to %d", fit), Text: "or run only the replicas that fit: %s",
 			Command:  fmt.Sprintf("muster app scale %s %d", w.Name, fit),
 			Mutation: mutation("scaleApp", "id", a.ID, "replicas", fit),
@@ -91,7 +91,7 @@ func (w answer) room(a *muster.App) {
 	}
 }
 
-func (w answer) recover(a *muster.App) {
+func (w answer) recover(a *model.App) {
 	affects := w.Name + " starts on another node"
 	for _, o := range w.Facts.VolumeRecordsOf(a) {
 		if len(o.Backups) > 0 {
@@ -103,21 +103,21 @@ func (w answer) recover(a *muster.App) {
 }
 
 // releases advises on a rollout that has failed or is paused, and on replicas that fail in the current release.
-func (w answer) releases(a *muster.App, sick bool) {
+func (w answer) releases(a *model.App, sick bool) {
 	back := func(number int, text string) {
 		w.changeApp(a, fmt.Sprintf("Roll back to release %d", number), "rollback", text,
 			fmt.Sprintf("the replicas of %s are replaced by those of release %d", w.Name, number))
 	}
 	switch failed := w.failedRelease(a); {
 	case a.Paused:
-		w.advise(muster.Remedy{
+		w.advise(model.Remedy{
 			Title: "Resume the rollout", Text: "continue with %s",
 			Command: "muster app resume " + w.Name, Mutation: mutation("resumeRollout", "id", a.ID),
 		})
 		if a.CurrentRelease > 0 && a.RollsOut() {
 			back(a.CurrentRelease, "or undo the rollout with %s")
 		}
-	case a.Desired != muster.WantRunning:
+	case a.Desired != model.WantRunning:
 	case failed != nil:
 		if !strings.Contains(a.StatusReason, failed.StatusReason) && strings.Contains(a.StatusReason, "has failed") {
 			w.because("%s", failed.StatusReason)
@@ -125,7 +125,7 @@ func (w answer) releases(a *muster.App, sick bool) {
 			w.because("release %d has failed: %s", failed.Number, failed.StatusReason)
 		}
 		w.CauseID = failed.ID
-		w.advise(muster.Remedy{
+		w.advise(model.Remedy{
 			Title: "See the releases", Text: fmt.Sprintf("see why release %d has failed, with %%s", failed.Number),
 			Command: "muster app history " + w.Name, Object: string(a.ID),
 		})

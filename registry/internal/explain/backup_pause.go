@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // LongPause is a volume whose last backup has used more than half of the pause that it is allowed.
 type LongPause struct {
-	*muster.VolumeRecord
+	*model.VolumeRecord
 	Limit time.Duration
 }
 
@@ -25,7 +25,7 @@ func (p LongPause) String() string {
 // A view with a scope has none.
 func LongPauses(v state.View) (found []LongPause) {
 	for o := range v.VolumeRecords() {
-		limit := muster.DefaultBackupPause
+		limit := model.DefaultBackupPause
 		if a := v.AppAt(o.App); a != nil {
 			limit = a.Backup.Policy().Pause
 		}
@@ -43,20 +43,20 @@ func (w answer) adviseOnPauses() {
 			continue
 		}
 		deploy := "muster deploy " + p.App
-		w.advise(muster.Remedy{
+		w.advise(model.Remedy{
 			Title:   "Back up a dump",
 			Text:    "let the app write a dump into its volume, which needs no pause: %s",
 			Command: deploy + " --backup-pause 0s --before-backup 'COMMAND'",
 		})
-		longer := min((3 * p.Paused).Round(time.Second), muster.MaxBackupPause)
-		w.advise(muster.Remedy{
+		longer := min((3 * p.Paused).Round(time.Second), model.MaxBackupPause)
+		w.advise(model.Remedy{
 			Title:   "Allow a longer pause",
 			Text:    "or, if the app's clients can wait that long: %s",
 			Command: deploy + " --backup-pause " + longer.String(),
 		})
 		break
 	}
-	w.advise(muster.Remedy{
+	w.advise(model.Remedy{
 		Title: "Use reflinks",
 		Text:  "keep the node's directory of volumes on XFS or Btrfs, where large files do not lengthen the pause",
 	})

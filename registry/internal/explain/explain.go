@@ -8,29 +8,29 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // Facts has what the registry knows beyond the stored state.
 type Facts interface {
-	Health(*muster.Service) (health muster.ServiceHealth, reason string)
-	NodeEvidence(*muster.Node) *muster.Evidence
-	InstanceEvidence(*muster.Instance) *muster.Evidence
-	ServiceEvidence(*muster.Service) *muster.Evidence
-	LastSeen(*muster.Node) time.Time // zero: unknown
-	CheckResults(*muster.Service) []muster.CheckResult
+	Health(*model.Service) (health model.ServiceHealth, reason string)
+	NodeEvidence(*model.Node) *model.Evidence
+	InstanceEvidence(*model.Instance) *model.Evidence
+	ServiceEvidence(*model.Service) *model.Evidence
+	LastSeen(*model.Node) time.Time // zero: unknown
+	CheckResults(*model.Service) []model.CheckResult
 	// Withheld returns why a healthy service is not in the discovery feed, or "".
-	Withheld(*muster.Service) string
-	Refusals(*muster.Instance) []*muster.Refusal
-	VolumeRecordsOf(*muster.App) []*muster.VolumeRecord
-	WarningsOf(*muster.App) []muster.Warning
-	Conditions() []*muster.Condition
+	Withheld(*model.Service) string
+	Refusals(*model.Instance) []*model.Refusal
+	VolumeRecordsOf(*model.App) []*model.VolumeRecord
+	WarningsOf(*model.App) []model.Warning
+	Conditions() []*model.Condition
 	FailedPulls() []FailedPull
 	// ChangedAt returns the time of a change, or zero when the log no longer has it.
 	ChangedAt(id string, revision int64) time.Time
 	// Tag asks the registry of an image for its tag. It returns nil when the caller does not want that.
-	Tag(image string) *muster.ImageTag
+	Tag(image string) *model.ImageTag
 }
 
 // FailedPull is a recent pull that has failed.
@@ -50,13 +50,13 @@ type Explainer struct {
 // answer is an explanation in the making.
 type answer struct {
 	Explainer
-	*muster.Why
+	*model.Why
 }
 
-func (e Explainer) begin(kind muster.ChangeKind, id, name string, v muster.Verdict) answer {
-	return answer{e, &muster.Why{
+func (e Explainer) begin(kind model.ChangeKind, id, name string, v model.Verdict) answer {
+	return answer{e, &model.Why{
 		Verdict: v, Kind: kind, ID: id, Name: name, LogID: id, CauseID: id, Until: e.Until,
-		Because: []string{}, Remedies: []*muster.Remedy{}, Problems: []*muster.Why{},
+		Because: []string{}, Remedies: []*model.Remedy{}, Problems: []*model.Why{},
 	}}
 }
 
@@ -65,16 +65,16 @@ func (w answer) because(format string, args ...any) {
 }
 
 // advise adds a remedy. Its text may have one %s for the command.
-func (w answer) advise(r muster.Remedy) {
+func (w answer) advise(r model.Remedy) {
 	r.Text = strings.Replace(r.Text, "%s", r.Command, 1)
-	if !slices.ContainsFunc(w.Remedies, func(o *muster.Remedy) bool { return o.Text == r.Text }) {
+	if !slices.ContainsFunc(w.Remedies, func(o *model.Remedy) bool { return o.Text == r.Text }) {
 		w.Remedies = append(w.Remedies, &r)
 	}
 }
 
 // look advises to explain another object.
 func (w answer) look(text, id, name string) {
-	w.advise(muster.Remedy{Title: "Look at " + name, Text: text, Command: "muster why " + id, Object: id})
+	w.advise(model.Remedy{Title: "Look at " + name, Text: text, Command: "muster why " + id, Object: id})
 }
 
 // mutation returns the document of a mutation. input has the names and the values of its fields in turn.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -16,41 +16,41 @@ var now = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 // scene is a healthy service in an instance on a node, until a test changes it. It has the facts that it explains.
 type scene struct {
 	explain.Facts
-	n        muster.Node
-	i        muster.Instance
-	s        muster.Service
+	n        model.Node
+	i        model.Instance
+	s        model.Service
 	changed  time.Time
 	withheld string
 }
 
 func newScene() *scene {
 	return &scene{
-		n: muster.Node{UID: "n-1", ID: "a", Hostname: "a.example", Status: muster.Healthy, Schedulable: true},
-		i: muster.Instance{ID: "i-7", Name: "web", NodeUID: "n-1", Status: muster.Running, Desired: muster.WantRunning},
-		s: muster.Service{
-			ID: "svc-1", Name: "web", InstanceID: "i-7", Port: 80, Status: muster.ServiceRunning, Health: muster.HealthOK,
-			Desired: muster.WantRunning,
+		n: model.Node{UID: "n-1", ID: "a", Hostname: "a.example", Status: model.Healthy, Schedulable: true},
+		i: model.Instance{ID: "i-7", Name: "web", NodeUID: "n-1", Status: model.Running, Desired: model.WantRunning},
+		s: model.Service{
+			ID: "svc-1", Name: "web", InstanceID: "i-7", Port: 80, Status: model.ServiceRunning, Health: model.HealthOK,
+			Desired: model.WantRunning,
 		},
 		changed: now.Add(-time.Minute),
 	}
 }
 
-func (*scene) Health(s *muster.Service) (muster.ServiceHealth, string) {
+func (*scene) Health(s *model.Service) (model.ServiceHealth, string) {
 	return s.Health, s.HealthReason
 }
-func (*scene) NodeEvidence(*muster.Node) *muster.Evidence          { return nil }
-func (*scene) InstanceEvidence(*muster.Instance) *muster.Evidence  { return nil }
-func (*scene) ServiceEvidence(*muster.Service) *muster.Evidence    { return nil }
-func (*scene) LastSeen(*muster.Node) time.Time                     { return now.Add(-3 * time.Second) }
-func (*scene) CheckResults(s *muster.Service) []muster.CheckResult { return s.CheckResults }
-func (c *scene) Withheld(*muster.Service) string                   { return c.withheld }
-func (*scene) Conditions() []*muster.Condition                     { return nil }
-func (*scene) FailedPulls() []explain.FailedPull                   { return nil }
-func (c *scene) ChangedAt(string, int64) time.Time                 { return c.changed }
+func (*scene) NodeEvidence(*model.Node) *model.Evidence          { return nil }
+func (*scene) InstanceEvidence(*model.Instance) *model.Evidence  { return nil }
+func (*scene) ServiceEvidence(*model.Service) *model.Evidence    { return nil }
+func (*scene) LastSeen(*model.Node) time.Time                    { return now.Add(-3 * time.Second) }
+func (*scene) CheckResults(s *model.Service) []model.CheckResult { return s.CheckResults }
+func (c *scene) Withheld(*model.Service) string                  { return c.withheld }
+func (*scene) Conditions() []*model.Condition                    { return nil }
+func (*scene) FailedPulls() []explain.FailedPull                 { return nil }
+func (c *scene) ChangedAt(string, int64) time.Time               { return c.changed }
 
 func (c *scene) explainer(t *testing.T) explain.Explainer {
-	commits := state.NewCommitter(state.CommitterOptions{FreeShare: func(*muster.Node, muster.Capacity) float64 { return 1 }})
-	s := &muster.State{Nodes: []*muster.Node{&c.n}, Instances: []*muster.Instance{&c.i}, Services: []*muster.Service{&c.s}}
+	commits := state.NewCommitter(state.CommitterOptions{FreeShare: func(*model.Node, model.Capacity) float64 { return 1 }})
+	s := &model.State{Nodes: []*model.Node{&c.n}, Instances: []*model.Instance{&c.i}, Services: []*model.Service{&c.s}}
 	if err := commits.Load(s, now); err != nil {
 		t.Fatal(err)
 	}
@@ -58,22 +58,22 @@ func (c *scene) explainer(t *testing.T) explain.Explainer {
 }
 
 func (c *scene) failingCheck() {
-	c.s.Health, c.s.Checks = muster.HealthBad, []muster.Check{{Name: "probe", Kind: muster.ExecCheck, Command: []string{"probe", "-x"}}}
-	c.s.CheckResults = []muster.CheckResult{{Name: "probe", Status: muster.CheckCritical, At: &now}}
+	c.s.Health, c.s.Checks = model.HealthBad, []model.Check{{Name: "probe", Kind: model.ExecCheck, Command: []string{"probe", "-x"}}}
+	c.s.CheckResults = []model.CheckResult{{Name: "probe", Status: model.CheckCritical, At: &now}}
 }
 
 func (c *scene) conditions() {
-	c.n.Conditions = []muster.NodeCondition{
+	c.n.Conditions = []model.NodeCondition{
 		{Code: "DROPPED", Message: "packets are dropped", Fix: "nft x"},
-		{Code: muster.ServiceFlapping, Message: "svc-3 flaps", Object: "svc-3"},
+		{Code: model.ServiceFlapping, Message: "svc-3 flaps", Object: "svc-3"},
 		{Code: "CLOSED", Message: "30080 is closed", Object: "svc-1", Notice: true},
 		{Code: "CLOSED", Message: "30081 is closed", Object: "svc-2", Notice: true},
 	}
 }
 
-func (c *scene) silent() { c.n.Status, c.n.StatusReason = muster.Unhealthy, "no heartbeat for 31s" }
+func (c *scene) silent() { c.n.Status, c.n.StatusReason = model.Unhealthy, "no heartbeat for 31s" }
 
-func text(w *muster.Why) string {
+func text(w *model.Why) string {
 	out := fmt.Sprintf("%s %s: %s\n", w.Severity, w.State, w.Summary)
 	for _, reason := range w.Because {
 		out += "because " + reason + "\n"
@@ -108,7 +108,7 @@ func TestExplain(t *testing.T) {
 		},
 		"a port of root's": {
 			func(c *scene) {
-				c.s.Status, c.s.StatusReason = muster.ServiceFailed, "exited with status 1: bind: Permission denied"
+				c.s.Status, c.s.StatusReason = model.ServiceFailed, "exited with status 1: bind: Permission denied"
 			},
 			"svc-1",
 			[]string{"muster logs svc-1\n", "only root can listen on ports below 1024"},
@@ -116,14 +116,14 @@ func TestExplain(t *testing.T) {
 		},
 		"no program to execute": {
 			func(c *scene) {
-				c.s.Status, c.s.StatusReason = muster.ServiceFailed, "could not start: permission denied"
+				c.s.Status, c.s.StatusReason = model.ServiceFailed, "could not start: permission denied"
 			},
 			"svc-1",
 			[]string{"muster logs svc-1\n"},
 			"1024", "svc-1",
 		},
 		"no node port": {
-			func(c *scene) { c.s.Health, c.s.HealthReason = muster.HealthBad, noPort },
+			func(c *scene) { c.s.Health, c.s.HealthReason = model.HealthBad, noPort },
 			"svc-1",
 			[]string{"because " + noPort + "\n", "another --publish"},
 			"muster logs", "svc-1",
@@ -145,7 +145,7 @@ func TestExplain(t *testing.T) {
 		"long after its crashes": {func(c *scene) { c.s.Restarts = 4 }, "svc-1", []string{"OK HEALTHY"}, "do:", ""},
 		"a failed instance": {
 			func(c *scene) {
-				c.i.Status, c.i.StatusReason, c.i.ExitCode, c.i.Output = muster.Failed, "its init ended", new(9), "1\n2\n3\n4\n5\n6\n"
+				c.i.Status, c.i.StatusReason, c.i.ExitCode, c.i.Output = model.Failed, "its init ended", new(9), "1\n2\n3\n4\n5\n6\n"
 			},
 			"i-7",
 			[]string{
@@ -156,7 +156,7 @@ func TestExplain(t *testing.T) {
 		},
 		"the service of a stopped instance": {
 			func(c *scene) {
-				c.i.Status, c.i.Desired, c.s.Status = muster.Stopped, muster.WantStopped, muster.ServicePending
+				c.i.Status, c.i.Desired, c.s.Status = model.Stopped, model.WantStopped, model.ServicePending
 			},
 			"svc-1",
 			[]string{"IDLE STOPPED", "start it: muster instance start i-7\n"},
@@ -164,14 +164,14 @@ func TestExplain(t *testing.T) {
 		},
 		"a lost instance": {
 			func(c *scene) {
-				c.n.Status, c.i.Status, c.i.StatusReason = muster.Removed, muster.Lost, "its node was removed"
+				c.n.Status, c.i.Status, c.i.StatusReason = model.Removed, model.Lost, "its node was removed"
 			},
 			"i-7",
 			[]string{"because its node was removed\n", "wait for its node"},
 			" on a", "i-7",
 		},
 		"an unknown instance": {
-			func(c *scene) { c.i.Status = muster.Unknown }, "i-7", []string{"manage it: muster instance adopt i-7\n"}, "start", "i-7",
+			func(c *scene) { c.i.Status = model.Unknown }, "i-7", []string{"manage it: muster instance adopt i-7\n"}, "start", "i-7",
 		},
 		"an instance that runs": {
 			func(*scene) {}, "i-7", []string{"OK RUNNING", "its node and services are healthy\n"}, "do:", "",
@@ -182,20 +182,20 @@ func TestExplain(t *testing.T) {
 			"healthy", "a",
 		},
 		"a stop on a silent node": {
-			func(c *scene) { c.silent(); c.i.Status = muster.Stopping }, "i-7",
+			func(c *scene) { c.silent(); c.i.Status = model.Stopping }, "i-7",
 			[]string{"WARNING STUCK", "muster node remove --force a"},
 			"journalctl", "a i-7",
 		},
 		"a stop that takes a minute": {
-			func(c *scene) { c.i.Status = muster.Stopping }, "i-7", []string{"BUSY STOPPING"}, "stuck", "",
+			func(c *scene) { c.i.Status = model.Stopping }, "i-7", []string{"BUSY STOPPING"}, "stuck", "",
 		},
 		"a stop that takes an hour": {
-			func(c *scene) { c.i.Status, c.changed = muster.Stopping, now.Add(-time.Hour) }, "i-7",
+			func(c *scene) { c.i.Status, c.changed = model.Stopping, now.Add(-time.Hour) }, "i-7",
 			[]string{"WARNING STUCK", "journalctl -u muster-agent"},
 			"remove", "i-7",
 		},
 		"a drain that takes an hour": {
-			func(c *scene) { c.i.Status, c.i.DrainUntil, c.changed = muster.Stopping, &now, now.Add(-time.Hour) }, "i-7",
+			func(c *scene) { c.i.Status, c.i.DrainUntil, c.changed = model.Stopping, &now, now.Add(-time.Hour) }, "i-7",
 			[]string{"BUSY STOPPING"},
 			"stuck", "",
 		},
@@ -211,12 +211,12 @@ func TestExplain(t *testing.T) {
 			(*scene).conditions, "i-7", []string{"its services are well\n", "node a: packets are dropped\n"}, "its node and", "a",
 		},
 		"a full disk": {
-			func(c *scene) { c.n.Conditions = []muster.NodeCondition{{Code: muster.DiskFull, Message: "no room"}} }, "a",
+			func(c *scene) { c.n.Conditions = []model.NodeCondition{{Code: model.DiskFull, Message: "no room"}} }, "a",
 			[]string{"came 3s ago, and it accepts no new instances\n", "muster node drain a"},
 			"as root", "a",
 		},
 		"a drain that waits": {
-			func(c *scene) { c.n.Schedulable, c.n.Drain = false, &muster.Drain{Since: now} }, "a",
+			func(c *scene) { c.n.Schedulable, c.n.Drain = false, &model.Drain{Since: now} }, "a",
 			[]string{"BUSY DRAINING", "the drain waits for web\n", "muster node drain --plan a"},
 			"remove", "",
 		},
@@ -224,7 +224,7 @@ func TestExplain(t *testing.T) {
 			func(c *scene) { c.n.Schedulable = false }, "a", []string{"IDLE CORDONED", "muster node uncordon a"}, "drain", "",
 		},
 		"a pruned node": {
-			func(c *scene) { c.n.Status, c.i.Status = muster.Pruned, muster.Lost }, "a",
+			func(c *scene) { c.n.Status, c.i.Status = model.Pruned, model.Lost }, "a",
 			[]string{"WARNING PRUNED", "muster node forget a"},
 			"uncordon", "i-7 a",
 		},
@@ -233,7 +233,7 @@ func TestExplain(t *testing.T) {
 			s := newScene()
 			c.change(s)
 			e := s.explainer(t)
-			all := map[string]*muster.Why{"a": e.Node(&s.n), "i-7": e.Instance(&s.i), "svc-1": e.Service(&s.s)}
+			all := map[string]*model.Why{"a": e.Node(&s.n), "i-7": e.Instance(&s.i), "svc-1": e.Service(&s.s)}
 			said := text(all[c.of])
 			for _, want := range c.says {
 				if !strings.Contains(said, want) {
@@ -243,7 +243,7 @@ func TestExplain(t *testing.T) {
 			if strings.Contains(said, c.lacks) || t.Failed() {
 				t.Errorf("it says:\n%s", said)
 			}
-			survey := e.Survey(func(*muster.Node) muster.Capacity { return muster.Capacity{} })
+			survey := e.Survey(func(*model.Node) model.Capacity { return model.Capacity{} })
 			var problems []string
 			for _, p := range survey.Why.Problems {
 				problems = append(problems, p.ID)

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Instance explains an instance.
-func (e Explainer) Instance(i *muster.Instance) *muster.Why {
-	w := e.begin(muster.KindInstance, string(i.ID), i.Name, e.InstanceVerdict(i))
+func (e Explainer) Instance(i *model.Instance) *model.Why {
+	w := e.begin(model.KindInstance, string(i.ID), i.Name, e.InstanceVerdict(i))
 	w.Evidence = e.Facts.InstanceEvidence(i)
 	w.Summary = fmt.Sprintf("instance %s is %s", label(i.ID, i.Name), i.Status)
 	n := e.liveNode(i)
@@ -40,7 +40,7 @@ func (e Explainer) Instance(i *muster.Instance) *muster.Why {
 }
 
 // remark continues a summary whose status alone would mislead.
-func remark(v muster.Verdict) string {
+func remark(v model.Verdict) string {
 	switch v.State {
 	case stuck:
 		return ", and is stuck"
@@ -52,7 +52,7 @@ func remark(v muster.Verdict) string {
 	return ""
 }
 
-func (e Explainer) liveNode(i *muster.Instance) *muster.Node {
+func (e Explainer) liveNode(i *model.Instance) *model.Node {
 	if n := e.View.NodeByUID(i.NodeUID); n != nil && n.Live() {
 		return n
 	}
@@ -60,31 +60,31 @@ func (e Explainer) liveNode(i *muster.Instance) *muster.Node {
 }
 
 // instance explains the status of an instance. n is its node, if that is in the cluster.
-func (w answer) instance(i *muster.Instance, n *muster.Node) {
+func (w answer) instance(i *model.Instance, n *model.Node) {
 	ofNode := ""
 	if isSilent(n) {
 		ofNode = fmt.Sprintf("its node %s is %s: %s", n.ID, n.Status, n.StatusReason)
 	}
 	switch i.Status {
-	case muster.Pending:
+	case model.Pending:
 		w.waits(i)
-	case muster.Running:
+	case model.Running:
 		w.blameNode(n, ofNode)
-	case muster.Provisioning:
+	case model.Provisioning:
 		w.because("its node is preparing it: %s", i.StatusReason)
 		w.blameNode(n, ofNode)
 		w.follow("--instance", string(i.ID))
-	case muster.Failed, muster.Stopped:
+	case model.Failed, model.Stopped:
 		w.ended(i)
-	case muster.Lost:
+	case model.Lost:
 		w.because("%s", orNothing(i.StatusReason))
-		w.advise(muster.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or launch another one"})
+		w.advise(model.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or launch another one"})
 		w.terminate(i, "or give it up: %s")
-	case muster.Unknown:
+	case model.Unknown:
 		w.because("its node runs it, but the server has no record of it: %s", i.StatusReason)
 		w.adopt(i.ID, "manage it: %s")
 		w.terminate(i, "or terminate it: %s")
-	case muster.Stopping, muster.Terminating:
+	case model.Stopping, model.Terminating:
 		w.because("%s", orNothing(i.StatusReason))
 		w.ends(n, ofNode)
 	default:
@@ -93,7 +93,7 @@ func (w answer) instance(i *muster.Instance, n *muster.Node) {
 }
 
 // blameNode names a silent node as the cause. Without a reason it does nothing.
-func (w answer) blameNode(n *muster.Node, reason string) {
+func (w answer) blameNode(n *model.Node, reason string) {
 	if reason != "" {
 		w.because("%s", reason)
 		w.look("check its node: %s", string(n.ID), "node "+string(n.ID))
@@ -102,14 +102,14 @@ func (w answer) blameNode(n *muster.Node, reason string) {
 }
 
 // ends explains why something that should end does not.
-func (w answer) ends(n *muster.Node, ofNode string) {
+func (w answer) ends(n *model.Node, ofNode string) {
 	switch {
 	case ofNode != "":
 		w.blameNode(n, "its node has to stop it first: "+ofNode)
 		w.removeNode(n)
 	case w.State == stuck && n != nil:
 		w.because("its node has not confirmed the end for more than %s", phrase.Span(stuckAfter))
-		w.advise(muster.Remedy{
+		w.advise(model.Remedy{
 			Title: "Read the log of the agent", Text: "read the log of the agent on " + n.Hostname + ": %s",
 			Command: "journalctl -u muster-agent -n 50", Host: n.Hostname,
 		})
@@ -117,20 +117,20 @@ func (w answer) ends(n *muster.Node, ofNode string) {
 }
 
 func (w answer) follow(flag, id string) {
-	w.advise(muster.Remedy{
+	w.advise(model.Remedy{
 		Title: "Follow its progress", Text: "follow its progress: %s", Command: "muster watch " + flag + " " + id,
 	})
 }
 
-func (w answer) adopt(id muster.InstanceID, text string) {
-	w.advise(muster.Remedy{
+func (w answer) adopt(id model.InstanceID, text string) {
+	w.advise(model.Remedy{
 		Title: "Adopt it", Text: text,
 		Command: "muster instance adopt " + string(id), Mutation: mutation("adoptInstance", "id", id),
 	})
 }
 
-func (w answer) terminate(i *muster.Instance, text string) {
-	w.advise(muster.Remedy{
+func (w answer) terminate(i *model.Instance, text string) {
+	w.advise(model.Remedy{
 		Title: "Terminate " + i.Name, Text: text,
 		Command: "muster instance terminate " + string(i.ID), Mutation: mutation("terminateInstance", "id", i.ID),
 		Affects: fmt.Sprintf("instance %s ends with its services, and its disk is deleted; volumes stay",
@@ -144,19 +144,19 @@ var lacksImage = regexp.MustCompile(`lacks the image "([^"]+)"`)
 // supplyImage advises on an image that neither the server nor a node has.
 func (w answer) supplyImage(name string) {
 	if name == "minimal" {
-		w.advise(muster.Remedy{
+		w.advise(model.Remedy{
 			Title: "Build the image", Text: "build the image on each node that lacks it, as root: %s",
 			Command: "muster image build-minimal",
 		})
 	}
-	w.advise(muster.Remedy{
+	w.advise(model.Remedy{
 		Title: "Pull the image", Text: "import the image, or pull it: %s",
 		Command: "muster image pull REFERENCE --as " + name,
 	})
 }
 
 // waits explains why no node accepts the instance.
-func (w answer) waits(i *muster.Instance) {
+func (w answer) waits(i *model.Instance) {
 	refusals := w.Facts.Refusals(i)
 	w.refused(refusals)
 	for _, r := range refusals {
@@ -173,7 +173,7 @@ func (w answer) waits(i *muster.Instance) {
 	if i.QueueDeadline != nil {
 		w.because("it waits until %s at most, and then becomes FAILED", i.QueueDeadline.Format(time.RFC3339))
 	}
-	w.advise(muster.Remedy{
+	w.advise(model.Remedy{
 		Title: "Add a machine", Text: "add a node or free resources: it is placed as soon as a node has room",
 		Command: "muster token create",
 	})
@@ -181,7 +181,7 @@ func (w answer) waits(i *muster.Instance) {
 }
 
 // refused adds each reason once, with the nodes that give it.
-func (w answer) refused(refusals []*muster.Refusal) {
+func (w answer) refused(refusals []*model.Refusal) {
 	const mostReasons = 10
 	var reasons []string
 	nodes := map[string][]string{}
@@ -204,7 +204,7 @@ func (w answer) refused(refusals []*muster.Refusal) {
 }
 
 // ended explains why the instance does not run.
-func (w answer) ended(i *muster.Instance) {
+func (w answer) ended(i *model.Instance) {
 	w.because("%s", orNothing(i.StatusReason))
 	if i.ExitCode != nil && !strings.Contains(i.StatusReason, "status") {
 		w.because("its process exited with status %d", *i.ExitCode)
@@ -212,33 +212,33 @@ func (w answer) ended(i *muster.Instance) {
 	if last := lastLines(i.Output); last != "" {
 		w.because("its last output:\n%s", last)
 	}
-	start := muster.Remedy{
+	start := model.Remedy{
 		Title: "Start " + i.Name, Text: "start it: %s",
 		Command: "muster instance start " + string(i.ID), Mutation: mutation("startInstance", "id", i.ID),
 	}
-	if i.Desired == muster.WantStopped && i.Status == muster.Stopped {
+	if i.Desired == model.WantStopped && i.Status == model.Stopped {
 		w.advise(start)
 		return
 	}
 	w.output("read all of its output: %s", string(i.ID))
 	start.Text = "start it again: %s"
 	w.advise(start)
-	if i.Status == muster.Failed && w.Kind == muster.KindInstance {
+	if i.Status == model.Failed && w.Kind == model.KindInstance {
 		w.terminate(i, "or delete it: %s")
 	}
 }
 
 func (w answer) output(text, id string) {
-	w.advise(muster.Remedy{Title: "Read the output", Text: text, Command: "muster logs " + id, Object: id})
+	w.advise(model.Remedy{Title: "Read the output", Text: text, Command: "muster logs " + id, Object: id})
 }
 
 // itsServices adds the unhealthy services of a running instance.
-func (w answer) itsServices(i *muster.Instance, n *muster.Node) {
-	if i.Status != muster.Running || isSilent(n) { // its reason also applies to the services
+func (w answer) itsServices(i *model.Instance, n *model.Node) {
+	if i.Status != model.Running || isSilent(n) { // its reason also applies to the services
 		return
 	}
 	for _, s := range w.View.ServicesOf(i.ID) {
-		fine := s.Health == muster.HealthOK || s.Desired != muster.WantRunning
+		fine := s.Health == model.HealthOK || s.Desired != model.WantRunning
 		if s.Gone() || fine && !w.serviceVerdict(s, i, n).Severity.IsProblem() {
 			continue
 		}
@@ -249,9 +249,9 @@ func (w answer) itsServices(i *muster.Instance, n *muster.Node) {
 }
 
 // itsImage adds a note if an instance's image is no longer the newest of its name or tag. That is no problem.
-func (w answer) itsImage(i *muster.Instance) {
+func (w answer) itsImage(i *model.Instance) {
 	image := w.View.Image(i.BaseImage)
-	if i.ImageDigest == "" || i.Status == muster.Terminated || image == nil || image.OCI == nil {
+	if i.ImageDigest == "" || i.Status == model.Terminated || image == nil || image.OCI == nil {
 		return
 	}
 	runs, tag := phrase.ShortDigest(i.ImageDigest), w.Facts.Tag(image.Name)
@@ -265,7 +265,7 @@ func (w answer) itsImage(i *muster.Instance) {
 	case image.Digest != i.ImageDigest:
 		w.because("the image %s has moved on to %s; the instance keeps %s, also when it restarts",
 			image.Name, phrase.ShortDigest(image.Digest), runs)
-		w.advise(muster.Remedy{
+		w.advise(model.Remedy{
 			Title: "Update", Text: "to update, remove it with --wait, and deploy or launch it again",
 		})
 	case tag != nil && tag.Problem != "":
@@ -275,10 +275,10 @@ func (w answer) itsImage(i *muster.Instance) {
 }
 
 // pull returns a remedy, without its text, that pulls an image.
-func pull(name, reference string) muster.Remedy {
-	r := muster.Remedy{Title: "Pull again", Command: "muster image pull " + reference}
+func pull(name, reference string) model.Remedy {
+	r := model.Remedy{Title: "Pull again", Command: "muster image pull " + reference}
 	input := []any{"reference", reference}
-	if muster.CheckName("name", name) == nil {
+	if model.CheckName("name", name) == nil {
 		r.Command, input = r.Command+" --as "+name, append(input, "name", name)
 	}
 	r.Mutation = mutation("pullImage", input...)

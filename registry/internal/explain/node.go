@@ -6,28 +6,28 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Node explains a node.
-func (e Explainer) Node(n *muster.Node) *muster.Why {
-	w := e.begin(muster.KindNode, string(n.ID), string(n.ID), e.NodeVerdict(n))
+func (e Explainer) Node(n *model.Node) *model.Why {
+	w := e.begin(model.KindNode, string(n.ID), string(n.ID), e.NodeVerdict(n))
 	w.LogID, w.CauseID, w.Evidence = string(n.UID), string(n.UID), e.Facts.NodeEvidence(n)
 	w.Summary = fmt.Sprintf("node %s is %s for %s", n.ID, n.Status, phrase.Ago(e.Now, n.StatusSince))
 	switch n.Status {
-	case muster.Healthy:
+	case model.Healthy:
 		if w.State != string(n.Status) {
 			w.Summary = fmt.Sprintf("node %s is %s", n.ID, w.State)
 		}
 		if w.Well = n.Schedulable; n.Schedulable {
 			w.because("%s, and it accepts %s", w.lastBeat(n), newInstances(n))
 		}
-	case muster.Unhealthy:
+	case model.Unhealthy:
 		w.silent(n)
 	default:
 		w.because("%s", n.StatusReason)
-		w.advise(muster.Remedy{
+		w.advise(model.Remedy{
 			Title:   "Forget " + string(n.ID),
 			Text:    "start its agent again to bring the node back, or delete the node: %s",
 			Command: "muster node forget " + string(n.ID), Mutation: mutation("forgetNode", "id", n.ID),
@@ -42,7 +42,7 @@ func (e Explainer) Node(n *muster.Node) *muster.Why {
 		w.because("a drain began at %s; it accepts no new instances", n.Drain.Since.Format(time.RFC3339))
 		if left := w.instancesOn(n, "the drain waits for "); left != "" && n.Drain.Done == nil {
 			w.because("%s", left)
-			w.advise(muster.Remedy{
+			w.advise(model.Remedy{
 				Title: "See the plan", Text: "see what moves where, and what stays and why: %s",
 				Command: "muster node drain --plan " + string(n.ID),
 			})
@@ -55,15 +55,15 @@ func (e Explainer) Node(n *muster.Node) *muster.Why {
 	return w.Why
 }
 
-func (w answer) uncordon(id muster.NodeID, text string) {
-	w.advise(muster.Remedy{
+func (w answer) uncordon(id model.NodeID, text string) {
+	w.advise(model.Remedy{
 		Title: "Uncordon " + string(id), Text: text,
 		Command: "muster node uncordon " + string(id), Mutation: mutation("uncordonNode", "id", id),
 	})
 }
 
 // lastBeat says when the last heartbeat was received. After a restart of the server, this can be long ago.
-func (w answer) lastBeat(n *muster.Node) string {
+func (w answer) lastBeat(n *model.Node) string {
 	if at := w.Facts.LastSeen(n); !at.IsZero() {
 		return "its last heartbeat came " + phrase.Ago(w.Now, at) + " ago"
 	}
@@ -71,9 +71,9 @@ func (w answer) lastBeat(n *muster.Node) string {
 }
 
 // newInstances says whether the node's conditions prevent new instances.
-func newInstances(n *muster.Node) string {
-	if slices.ContainsFunc(n.Conditions, func(c muster.NodeCondition) bool {
-		return c.Code == muster.DiskFull || c.Code == muster.DiskReadOnly || c.Code == muster.CapacityExceeded
+func newInstances(n *model.Node) string {
+	if slices.ContainsFunc(n.Conditions, func(c model.NodeCondition) bool {
+		return c.Code == model.DiskFull || c.Code == model.DiskReadOnly || c.Code == model.CapacityExceeded
 	}) {
 		return "no new instances"
 	}
@@ -81,7 +81,7 @@ func newInstances(n *muster.Node) string {
 }
 
 // silent adds what the server observed of an unreachable node.
-func (w answer) silent(n *muster.Node) {
+func (w answer) silent(n *model.Node) {
 	w.because("%s", n.StatusReason)
 	if e := w.Evidence; e != nil && e.Silence != nil {
 		w.because("its last heartbeat was %s ago; %s missed since then",
@@ -90,25 +90,25 @@ func (w answer) silent(n *muster.Node) {
 	if names := w.instancesOn(n, "it is unknown whether its instances still run: "); names != "" {
 		w.because("%s", names)
 	}
-	w.advise(muster.Remedy{
+	w.advise(model.Remedy{
 		Title: "Check its agent", Text: "check its agent on " + n.Hostname + ": %s",
 		Command: "systemctl status muster-agent", Host: n.Hostname,
 	})
-	w.advise(muster.Remedy{
+	w.advise(model.Remedy{
 		Title: "Restart its agent", Text: "run on " + n.Hostname + ", as root: %s",
 		Command: "systemctl restart muster-agent", Host: n.Hostname,
 	})
-	w.advise(muster.Remedy{
+	w.advise(model.Remedy{
 		Title: "Check the machine", Text: "check the machine, there: %s", Command: "muster doctor", Host: n.Hostname,
 	})
-	w.advise(muster.Remedy{
+	w.advise(model.Remedy{
 		Title: "Check the connection", Text: "check the connection: request the server's /healthz from there",
 	})
 	w.removeNode(n)
 }
 
-func (w answer) removeNode(n *muster.Node) {
-	w.advise(muster.Remedy{
+func (w answer) removeNode(n *model.Node) {
+	w.advise(model.Remedy{
 		Title: "Remove " + string(n.ID), Text: "if the machine will not return: %s",
 		Command: "muster node remove --force " + string(n.ID), Mutation: mutation("removeNode", "id", n.ID),
 		Affects: fmt.Sprintf("node %s leaves the cluster and needs a new token to join again%s",
@@ -117,10 +117,10 @@ func (w answer) removeNode(n *muster.Node) {
 }
 
 // instancesOn returns the prefix and the names of a node's instances, or "" when it has none.
-func (w answer) instancesOn(n *muster.Node, prefix string) string {
+func (w answer) instancesOn(n *model.Node, prefix string) string {
 	var names []string
 	for i := range w.View.InstancesOn(n.UID) {
-		if i.Status != muster.Terminated {
+		if i.Status != model.Terminated {
 			names = append(names, i.Name)
 		}
 	}
@@ -135,38 +135,38 @@ var largeDirectories = regexp.MustCompile(`du .+ \| sort -[a-z]+`)
 
 // nodeConditions adds the problems of the whole node and of the given objects. The answer about a node itself also has
 // the services that flap on it.
-func (w answer) nodeConditions(n *muster.Node, objects ...string) {
-	ofNode := w.Kind == muster.KindNode
+func (w answer) nodeConditions(n *model.Node, objects ...string) {
+	ofNode := w.Kind == model.KindNode
 	for _, c := range n.Conditions {
 		concerns := c.Object == "" || slices.Contains(objects, c.Object) ||
-			ofNode && (c.Code == muster.ServiceFlapping || isOfNode(c))
+			ofNode && (c.Code == model.ServiceFlapping || isOfNode(c))
 		// The status of the service already shows that it has failed.
-		if !concerns || c.Code == muster.FailedService {
+		if !concerns || c.Code == model.FailedService {
 			continue
 		}
 		w.Well = w.Well && c.Notice
 		w.because("node %s: %s", n.ID, c.Message)
-		if c.Code == muster.MissingVolume { // a drain would move nothing
+		if c.Code == model.MissingVolume { // a drain would move nothing
 			w.adviseOnMissingVolume(n, c)
 			continue
 		}
-		onHost := muster.Remedy{
+		onHost := model.Remedy{
 			Title: "Repair it", Text: "run on " + n.Hostname + ", as root: %s", Command: c.Fix, Host: n.Hostname,
 		}
-		if c.Code == muster.DiskFull && c.Fix == "" {
+		if c.Code == model.DiskFull && c.Fix == "" {
 			onHost.Title, onHost.Command = "Find what fills the disk", largeDirectories.FindString(c.Message)
 		}
 		if onHost.Command != "" {
 			w.advise(onHost)
 		}
-		if ofNode && !c.Notice && isOfNode(c) && n.Status == muster.Healthy && n.Drain == nil {
+		if ofNode && !c.Notice && isOfNode(c) && n.Status == model.Healthy && n.Drain == nil {
 			w.drain(n)
 		}
 	}
 }
 
-func (w answer) drain(n *muster.Node) {
-	w.advise(muster.Remedy{
+func (w answer) drain(n *model.Node) {
+	w.advise(model.Remedy{
 		Title: "Drain " + string(n.ID), Text: "or move its replicas to other nodes: %s",
 		Command: "muster node drain " + string(n.ID), Mutation: mutation("drainNode", "id", n.ID),
 		Affects: fmt.Sprintf("node %s gets no new instances, and replicas of apps move away%s",

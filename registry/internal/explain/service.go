@@ -5,17 +5,17 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Service explains a service.
-func (e Explainer) Service(s *muster.Service) *muster.Why {
-	w := e.begin(muster.KindService, string(s.ID), s.Name, e.ServiceVerdict(s))
+func (e Explainer) Service(s *model.Service) *model.Why {
+	w := e.begin(model.KindService, string(s.ID), s.Name, e.ServiceVerdict(s))
 	w.Evidence = e.Facts.ServiceEvidence(s)
 	w.Summary = fmt.Sprintf("service %s (%s) is %s in %s", s.ID, s.Name, e.serviceState(s), s.InstanceID)
 	i := e.View.AnyInstance(s.InstanceID)
-	var n *muster.Node
+	var n *model.Node
 	if i != nil {
 		n = e.liveNode(i)
 	}
@@ -24,14 +24,14 @@ func (e Explainer) Service(s *muster.Service) *muster.Why {
 	}
 	w.Summary += remark(w.Verdict)
 	switch {
-	case s.Status == muster.ServiceRemoved:
+	case s.Status == model.ServiceRemoved:
 		w.because("%s", s.StatusReason)
 		return w.Why
 	case i == nil:
 		w.because("its instance %s is gone", s.InstanceID)
-		w.advise(muster.Remedy{Title: "Deploy it again", Text: "deploy it again into another instance"})
+		w.advise(model.Remedy{Title: "Deploy it again", Text: "deploy it again into another instance"})
 		return w.Why
-	case s.Status == muster.ServiceRemoving, s.Status == muster.ServiceStopping && w.State == stuck:
+	case s.Status == model.ServiceRemoving, s.Status == model.ServiceStopping && w.State == stuck:
 		w.because("%s", orNothing(s.StatusReason))
 		if isSilent(n) {
 			w.ends(n, fmt.Sprintf("node %s is %s", n.ID, n.Status))
@@ -39,9 +39,9 @@ func (e Explainer) Service(s *muster.Service) *muster.Why {
 			w.ends(n, "")
 		}
 		return w.Why
-	case i.Status == muster.Running && isSilent(n):
+	case i.Status == model.Running && isSilent(n):
 		w.instance(i, n)
-	case i.Status != muster.Running && s.Desired == muster.WantRunning && s.Status != muster.ServiceUnknown:
+	case i.Status != model.Running && s.Desired == model.WantRunning && s.Status != model.ServiceUnknown:
 		w.because("its instance %s is %s", i.ID, i.Status)
 		w.CauseID = string(i.ID)
 		w.instance(i, n)
@@ -55,16 +55,16 @@ func (e Explainer) Service(s *muster.Service) *muster.Why {
 	return w.Why
 }
 
-func (e Explainer) serviceState(s *muster.Service) string {
-	if health, _ := e.Facts.Health(s); s.Status == muster.ServiceRunning {
+func (e Explainer) serviceState(s *model.Service) string {
+	if health, _ := e.Facts.Health(s); s.Status == model.ServiceRunning {
 		return string(s.Status) + " and " + string(health)
 	}
 	return string(s.Status)
 }
 
-func (e Explainer) serviceReason(s *muster.Service) string {
+func (e Explainer) serviceReason(s *model.Service) string {
 	health, reason := e.Facts.Health(s)
-	if health != muster.HealthOK || s.Status != muster.ServiceRunning {
+	if health != model.HealthOK || s.Status != model.ServiceRunning {
 		return cmp.Or(reason, s.StatusReason)
 	}
 	if e.ServiceVerdict(s).State == unstable {
@@ -81,28 +81,28 @@ func (e Explainer) serviceReason(s *muster.Service) string {
 }
 
 // service explains the status of a service whose instance is not to blame.
-func (w answer) service(s *muster.Service) {
+func (w answer) service(s *model.Service) {
 	switch s.Status {
-	case muster.ServiceRunning:
+	case model.ServiceRunning:
 		w.runs(s)
-	case muster.ServiceDeploying, muster.ServicePending:
+	case model.ServiceDeploying, model.ServicePending:
 		w.because("its node is preparing it: %s", s.StatusReason)
 		w.follow("--service", string(s.ID))
-	case muster.ServiceStopped, muster.ServiceStopping:
+	case model.ServiceStopped, model.ServiceStopping:
 		w.because("%s", stoppedBecause(s))
 		w.change(s, "start", "start it: %s", "")
-	case muster.ServiceRestarting:
+	case model.ServiceRestarting:
 		w.because("%s", orNothing(s.StatusReason))
 		w.crashes(s)
-	case muster.ServiceUnknown:
+	case model.ServiceUnknown:
 		w.because("%s", orNothing(s.StatusReason))
 		w.because("its process and its node port stay unchanged until you decide; until then it is not in the " +
 			"discovery feed")
 		w.adopt(s.InstanceID, "manage it again, with its instance: %s")
 		w.change(s, "remove", "or remove it: %s", "is stopped and deleted")
-	case muster.ServiceLost:
+	case model.ServiceLost:
 		w.because("%s", orNothing(s.StatusReason))
-		w.advise(muster.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or deploy it again"})
+		w.advise(model.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or deploy it again"})
 	default:
 		w.because("%s", orNothing(s.StatusReason))
 		if s.ExitCode != nil && !strings.Contains(s.StatusReason, "status") {
@@ -114,8 +114,8 @@ func (w answer) service(s *muster.Service) {
 }
 
 // change advises to start, stop, restart or remove a service. effect says what is lost, if anything is.
-func (w answer) change(s *muster.Service, verb, text, effect string) {
-	r := muster.Remedy{
+func (w answer) change(s *model.Service, verb, text, effect string) {
+	r := model.Remedy{
 		Title: strings.ToUpper(verb[:1]) + verb[1:] + " " + s.Name, Text: text,
 		Command: "muster service " + verb + " " + string(s.ID), Mutation: mutation(verb+"Service", "id", s.ID),
 	}
@@ -126,7 +126,7 @@ func (w answer) change(s *muster.Service, verb, text, effect string) {
 }
 
 // crashes explains a service that its restart policy starts again and again.
-func (w answer) crashes(s *muster.Service) {
+func (w answer) crashes(s *model.Service) {
 	w.because("its restart policy (%s) has restarted it %s",
 		phrase.Restart(s.Restart), phrase.Counted(s.Restarts, "time"))
 	w.looks(s)
@@ -139,10 +139,10 @@ func (w answer) crashes(s *muster.Service) {
 const lowestFree = 1024
 
 // looks advises where to find the cause of a failure.
-func (w answer) looks(s *muster.Service) {
+func (w answer) looks(s *model.Service) {
 	w.logs(s)
 	if s.Port > 0 && s.Port < lowestFree && s.User == "" && listened(s.StatusReason) {
-		w.advise(muster.Remedy{Title: "Use another port", Text: fmt.Sprintf(
+		w.advise(model.Remedy{Title: "Use another port", Text: fmt.Sprintf(
 			"only root can listen on ports below %d: use a higher port, or deploy it with --user root", lowestFree)})
 	}
 }
@@ -154,7 +154,7 @@ func listened(reason string) bool {
 }
 
 // logs advises where to read the output. For a registered process, this is the output of its instance.
-func (w answer) logs(s *muster.Service) {
+func (w answer) logs(s *model.Service) {
 	if s.Announced {
 		w.output("read the output of its instance: %s", string(s.InstanceID))
 		return
@@ -163,11 +163,11 @@ func (w answer) logs(s *muster.Service) {
 }
 
 // stoppedBecause explains why a service is stopped as intended.
-func stoppedBecause(s *muster.Service) string {
+func stoppedBecause(s *model.Service) string {
 	switch {
 	case s.StatusReason != "":
 		return s.StatusReason
-	case s.Desired == muster.WantStopped:
+	case s.Desired == model.WantStopped:
 		return "it was stopped; the changes below show by whom"
 	case s.ExitCode != nil:
 		return fmt.Sprintf("its process exited with status %d", *s.ExitCode)
@@ -179,24 +179,24 @@ func stoppedBecause(s *muster.Service) string {
 const noNodePort = "its node port is not available"
 
 // runs explains the health of a running service by its node port and its checks.
-func (w answer) runs(s *muster.Service) {
+func (w answer) runs(s *model.Service) {
 	health, reason := w.Facts.Health(s)
 	if strings.HasPrefix(reason, noNodePort) {
 		w.because("%s", reason)
-		w.advise(muster.Remedy{Title: "Repair the node", Text: "correct the cause on its node, which keeps retrying"})
+		w.advise(model.Remedy{Title: "Repair the node", Text: "correct the cause on its node, which keeps retrying"})
 		w.change(s, "remove", "or remove it, and deploy it with another --publish: %s", "is stopped and deleted")
 	}
-	found := map[string]muster.CheckResult{}
+	found := map[string]model.CheckResult{}
 	for _, r := range w.Facts.CheckResults(s) {
 		found[r.Name] = r
 	}
 	for _, c := range s.Checks {
-		if r := found[c.Name]; r.Status != muster.CheckOK {
+		if r := found[c.Name]; r.Status != model.CheckOK {
 			w.check(s, c, r)
 		}
 	}
 	switch {
-	case health == muster.HealthOK:
+	case health == model.HealthOK:
 		w.Well = true
 		w.because("its process runs, and all of its checks are OK")
 		if reason := w.Facts.Withheld(s); reason != "" {
@@ -212,9 +212,9 @@ func (w answer) runs(s *muster.Service) {
 }
 
 // check adds the result of a failing check and how to investigate it.
-func (w answer) check(s *muster.Service, c muster.Check, r muster.CheckResult) {
+func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 	what := phrase.Check(c, s.Port)
-	if r.At == nil && r.Status != muster.CheckCritical && r.Status != muster.CheckWarning {
+	if r.At == nil && r.Status != model.CheckCritical && r.Status != model.CheckWarning {
 		w.because("its check %s (%s) has no result yet; it runs every %s", c.Name, what, phrase.Span(c.Interval))
 		w.follow("--service", string(s.ID))
 		return
@@ -229,18 +229,18 @@ func (w answer) check(s *muster.Service, c muster.Check, r muster.CheckResult) {
 	w.because("%s", text)
 	w.logs(s)
 	switch c.Kind {
-	case muster.ExecCheck:
-		w.advise(muster.Remedy{
+	case model.ExecCheck:
+		w.advise(model.Remedy{
 			Title: "Run the check", Text: "run the check yourself: %s",
 			Command: fmt.Sprintf("muster exec %s -- %s", s.ID, phrase.Words(c.Command)),
 		})
-	case muster.TTLCheck:
-		w.advise(muster.Remedy{
+	case model.TTLCheck:
+		w.advise(model.Remedy{
 			Title: "Report the check", Text: "report its status within the interval: %s",
 			Command: fmt.Sprintf("muster service check %s %s ok", s.ID, c.Name),
 		})
 	}
-	if !s.Announced && r.Status == muster.CheckCritical {
+	if !s.Announced && r.Status == model.CheckCritical {
 		w.change(s, "restart", "or restart it: %s", "is stopped and started again")
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -25,44 +25,44 @@ const (
 	rolledBack  = "ROLLED_BACK"
 )
 
-func is[S ~string](state S, severity muster.Severity) muster.Verdict {
-	return muster.Verdict{State: string(state), Severity: severity}
+func is[S ~string](state S, severity model.Severity) model.Verdict {
+	return model.Verdict{State: string(state), Severity: severity}
 }
 
 // NodeVerdict judges a node.
-func (e Explainer) NodeVerdict(n *muster.Node) muster.Verdict {
-	own := func(c muster.NodeCondition) bool { return !c.Notice && isOfNode(c) }
+func (e Explainer) NodeVerdict(n *model.Node) model.Verdict {
+	own := func(c model.NodeCondition) bool { return !c.Notice && isOfNode(c) }
 	switch {
-	case n.Status == muster.Unhealthy:
-		return muster.Verdict{State: string(n.Status), Severity: muster.SeverityCritical, Stale: true}
-	case n.Status == muster.Pruned && !n.Forgotten:
-		return muster.Verdict{State: string(n.Status), Severity: muster.SeverityWarning, Stale: true}
+	case n.Status == model.Unhealthy:
+		return model.Verdict{State: string(n.Status), Severity: model.SeverityCritical, Stale: true}
+	case n.Status == model.Pruned && !n.Forgotten:
+		return model.Verdict{State: string(n.Status), Severity: model.SeverityWarning, Stale: true}
 	case !n.Live():
-		return is(n.Status, muster.SeverityIdle)
+		return is(n.Status, model.SeverityIdle)
 	case slices.ContainsFunc(n.Conditions, own):
-		return is(degraded, muster.SeverityWarning)
+		return is(degraded, model.SeverityWarning)
 	case n.Drain != nil && n.Drain.Done == nil:
-		return is("DRAINING", muster.SeverityBusy)
+		return is("DRAINING", model.SeverityBusy)
 	case n.Drain != nil:
-		return is("DRAINED", muster.SeverityIdle)
+		return is("DRAINED", model.SeverityIdle)
 	case !n.Schedulable:
-		return is("CORDONED", muster.SeverityIdle)
+		return is("CORDONED", model.SeverityIdle)
 	}
-	return is(n.Status, muster.SeverityOK)
+	return is(n.Status, model.SeverityOK)
 }
 
 // isOfNode reports whether a condition concerns the node, and not one instance or service on it.
-func isOfNode(c muster.NodeCondition) bool {
+func isOfNode(c model.NodeCondition) bool {
 	return !naming.IsInstanceID(c.Object) && !naming.IsServiceID(c.Object)
 }
 
 // troubles reports whether a node has a condition of this object that is more than a notice.
-func troubles(n *muster.Node, id string) bool {
+func troubles(n *model.Node, id string) bool {
 	return n != nil &&
-		slices.ContainsFunc(n.Conditions, func(c muster.NodeCondition) bool { return c.Object == id && !c.Notice })
+		slices.ContainsFunc(n.Conditions, func(c model.NodeCondition) bool { return c.Object == id && !c.Notice })
 }
 
-func isSilent(n *muster.Node) bool { return n != nil && n.Status == muster.Unhealthy }
+func isSilent(n *model.Node) bool { return n != nil && n.Status == model.Unhealthy }
 
 // isStuck reports whether an object has not changed for long. A drain is no such time.
 func (e Explainer) isStuck(id string, revision int64, drainUntil *time.Time) bool {
@@ -74,10 +74,10 @@ func (e Explainer) isStuck(id string, revision int64, drainUntil *time.Time) boo
 }
 
 // InstanceVerdict judges an instance with its services.
-func (e Explainer) InstanceVerdict(i *muster.Instance) muster.Verdict {
+func (e Explainer) InstanceVerdict(i *model.Instance) model.Verdict {
 	n := e.View.NodeByUID(i.NodeUID)
 	v := e.machineVerdict(i, n)
-	if v.Severity != muster.SeverityOK {
+	if v.Severity != model.SeverityOK {
 		return v
 	}
 	for _, s := range e.View.ServicesOf(i.ID) {
@@ -87,141 +87,141 @@ func (e Explainer) InstanceVerdict(i *muster.Instance) muster.Verdict {
 }
 
 // withService returns the verdict of a running instance with one more of its services taken into account.
-func withService(v, service muster.Verdict) muster.Verdict {
+func withService(v, service model.Verdict) model.Verdict {
 	switch {
 	case service.Severity.IsProblem():
-		return is(degraded, muster.SeverityWarning)
-	case service.State == starting && v.Severity == muster.SeverityOK:
+		return is(degraded, model.SeverityWarning)
+	case service.State == starting && v.Severity == model.SeverityOK:
 		return service
 	}
 	return v
 }
 
 // machineVerdict judges an instance without its services.
-func (e Explainer) machineVerdict(i *muster.Instance, n *muster.Node) (v muster.Verdict) {
-	defer func() { v.Stale = isSilent(n) || i.Status == muster.Lost }()
+func (e Explainer) machineVerdict(i *model.Instance, n *model.Node) (v model.Verdict) {
+	defer func() { v.Stale = isSilent(n) || i.Status == model.Lost }()
 	switch i.Status {
-	case muster.Failed, muster.Lost:
-		return is(i.Status, muster.SeverityCritical)
-	case muster.Pending, muster.Unknown:
-		return is(i.Status, muster.SeverityWarning)
-	case muster.Stopped, muster.Terminated:
-		return is(i.Status, muster.SeverityIdle)
-	case muster.Stopping, muster.Terminating:
+	case model.Failed, model.Lost:
+		return is(i.Status, model.SeverityCritical)
+	case model.Pending, model.Unknown:
+		return is(i.Status, model.SeverityWarning)
+	case model.Stopped, model.Terminated:
+		return is(i.Status, model.SeverityIdle)
+	case model.Stopping, model.Terminating:
 		if isSilent(n) || e.isStuck(string(i.ID), i.Revision, i.DrainUntil) {
-			return is(stuck, muster.SeverityWarning)
+			return is(stuck, model.SeverityWarning)
 		}
-		return is(i.Status, muster.SeverityBusy)
+		return is(i.Status, model.SeverityBusy)
 	}
 	switch {
 	case isSilent(n):
-		return is(unreachable, muster.SeverityCritical)
-	case i.Status == muster.Provisioning && e.isStuck(string(i.ID), i.Revision, nil):
-		return is(stuck, muster.SeverityWarning)
-	case i.Status == muster.Provisioning:
-		return is(starting, muster.SeverityBusy)
+		return is(unreachable, model.SeverityCritical)
+	case i.Status == model.Provisioning && e.isStuck(string(i.ID), i.Revision, nil):
+		return is(stuck, model.SeverityWarning)
+	case i.Status == model.Provisioning:
+		return is(starting, model.SeverityBusy)
 	case troubles(n, string(i.ID)):
-		return is(degraded, muster.SeverityWarning)
+		return is(degraded, model.SeverityWarning)
 	}
-	return is(i.Status, muster.SeverityOK)
+	return is(i.Status, model.SeverityOK)
 }
 
 // ServiceVerdict judges a service with its instance and node.
-func (e Explainer) ServiceVerdict(s *muster.Service) muster.Verdict {
+func (e Explainer) ServiceVerdict(s *model.Service) model.Verdict {
 	i := e.View.AnyInstance(s.InstanceID)
 	if i == nil {
-		return is(s.Status, muster.SeverityIdle)
+		return is(s.Status, model.SeverityIdle)
 	}
 	return e.serviceVerdict(s, i, e.View.NodeByUID(i.NodeUID))
 }
 
-func (e Explainer) serviceVerdict(s *muster.Service, i *muster.Instance, n *muster.Node) (v muster.Verdict) {
-	defer func() { v.Stale = isSilent(n) || i.Status == muster.Lost }()
+func (e Explainer) serviceVerdict(s *model.Service, i *model.Instance, n *model.Node) (v model.Verdict) {
+	defer func() { v.Stale = isSilent(n) || i.Status == model.Lost }()
 	switch {
-	case s.Gone(), s.Status == muster.ServiceStopped:
-		return is(s.Status, muster.SeverityIdle)
-	case s.Status == muster.ServiceUnknown:
-		return is(s.Status, muster.SeverityWarning)
-	case s.Status == muster.ServiceStopping, s.Status == muster.ServiceRemoving:
+	case s.Gone(), s.Status == model.ServiceStopped:
+		return is(s.Status, model.SeverityIdle)
+	case s.Status == model.ServiceUnknown:
+		return is(s.Status, model.SeverityWarning)
+	case s.Status == model.ServiceStopping, s.Status == model.ServiceRemoving:
 		if isSilent(n) || e.isStuck(string(s.ID), s.Revision, s.DrainUntil) {
-			return is(stuck, muster.SeverityWarning)
+			return is(stuck, model.SeverityWarning)
 		}
-		return is(s.Status, muster.SeverityBusy)
-	case s.Status == muster.ServiceFailed, s.Status == muster.ServiceLost:
-		return is(s.Status, muster.SeverityCritical)
-	case i.Status != muster.Running || isSilent(n):
+		return is(s.Status, model.SeverityBusy)
+	case s.Status == model.ServiceFailed, s.Status == model.ServiceLost:
+		return is(s.Status, model.SeverityCritical)
+	case i.Status != model.Running || isSilent(n):
 		return e.machineVerdict(i, n)
-	case s.Status == muster.ServiceRestarting:
-		return is(s.Status, muster.SeverityCritical)
-	case s.Status != muster.ServiceRunning && e.isStuck(string(s.ID), s.Revision, nil):
-		return is(stuck, muster.SeverityWarning)
-	case s.Status != muster.ServiceRunning:
-		return is(starting, muster.SeverityBusy)
+	case s.Status == model.ServiceRestarting:
+		return is(s.Status, model.SeverityCritical)
+	case s.Status != model.ServiceRunning && e.isStuck(string(s.ID), s.Revision, nil):
+		return is(stuck, model.SeverityWarning)
+	case s.Status != model.ServiceRunning:
+		return is(starting, model.SeverityBusy)
 	}
 	return e.runningVerdict(s, n)
 }
 
 // runningVerdict judges a service whose process runs on a node that is heard.
-func (e Explainer) runningVerdict(s *muster.Service, n *muster.Node) muster.Verdict {
-	fails := func(c muster.CheckResult) bool {
-		return c.Status == muster.CheckCritical || c.Status == muster.CheckWarning
+func (e Explainer) runningVerdict(s *model.Service, n *model.Node) model.Verdict {
+	fails := func(c model.CheckResult) bool {
+		return c.Status == model.CheckCritical || c.Status == model.CheckWarning
 	}
 	switch {
-	case s.Health == muster.HealthBad:
-		return is(s.Health, muster.SeverityCritical)
+	case s.Health == model.HealthBad:
+		return is(s.Health, model.SeverityCritical)
 	case s.Restarts > 1 && e.Now.Sub(e.Facts.ChangedAt(string(s.ID), s.Revision)) < settleFor:
-		return is(unstable, muster.SeverityWarning)
-	case s.Health == muster.HealthUnknown:
-		return is(starting, muster.SeverityBusy)
-	case s.Health != muster.HealthOK, slices.ContainsFunc(s.CheckResults, fails), troubles(n, string(s.ID)):
-		return is(degraded, muster.SeverityWarning)
+		return is(unstable, model.SeverityWarning)
+	case s.Health == model.HealthUnknown:
+		return is(starting, model.SeverityBusy)
+	case s.Health != model.HealthOK, slices.ContainsFunc(s.CheckResults, fails), troubles(n, string(s.ID)):
+		return is(degraded, model.SeverityWarning)
 	case len(s.RegisterWhenStable) > 0 && e.Facts.Withheld(s) != "":
-		return is("WITHHELD", muster.SeverityWarning)
+		return is("WITHHELD", model.SeverityWarning)
 	}
-	return is(s.Health, muster.SeverityOK)
+	return is(s.Health, model.SeverityOK)
 }
 
 // AppVerdict judges an app with its replicas.
-func (e Explainer) AppVerdict(a *muster.App) muster.Verdict {
+func (e Explainer) AppVerdict(a *model.App) model.Verdict {
 	switch a.Status {
-	case muster.AppStopped:
-		return is(a.Status, muster.SeverityIdle)
-	case muster.AppStopping, muster.AppRemoving:
-		return is(a.Status, muster.SeverityBusy)
-	case muster.AppFailed:
-		return is(a.Status, muster.SeverityCritical)
+	case model.AppStopped:
+		return is(a.Status, model.SeverityIdle)
+	case model.AppStopping, model.AppRemoving:
+		return is(a.Status, model.SeverityBusy)
+	case model.AppFailed:
+		return is(a.Status, model.SeverityCritical)
 	}
 	sick, works := e.sickReplicas(a)
 	switch {
-	case works == 0 && a.Replicas > 0 && (len(sick) > 0 || a.Status == muster.AppDegraded) && a.CurrentRelease > 0:
-		return is("DOWN", muster.SeverityCritical)
-	case a.Status == muster.AppPaused:
-		return is(a.Status, muster.SeverityWarning)
-	case a.Status == muster.AppDegraded, len(sick) > 0:
-		return is(degraded, muster.SeverityWarning)
+	case works == 0 && a.Replicas > 0 && (len(sick) > 0 || a.Status == model.AppDegraded) && a.CurrentRelease > 0:
+		return is("DOWN", model.SeverityCritical)
+	case a.Status == model.AppPaused:
+		return is(a.Status, model.SeverityWarning)
+	case a.Status == model.AppDegraded, len(sick) > 0:
+		return is(degraded, model.SeverityWarning)
 	case a.WaitingReplicas > 0:
-		return is("WAITING", muster.SeverityWarning)
-	case a.Status == muster.AppDeploying:
-		return is(a.Status, muster.SeverityBusy)
+		return is("WAITING", model.SeverityWarning)
+	case a.Status == model.AppDeploying:
+		return is(a.Status, model.SeverityBusy)
 	case e.failedRelease(a) != nil:
-		return is(rolledBack, muster.SeverityWarning)
+		return is(rolledBack, model.SeverityWarning)
 	case a.Replicas == 0:
-		return is("IDLE", muster.SeverityIdle)
+		return is("IDLE", model.SeverityIdle)
 	}
-	return is(a.Status, muster.SeverityOK)
+	return is(a.Status, model.SeverityOK)
 }
 
 // sickReplicas returns the replicas that should run and have a problem, and the number of serving replicas.
-func (e Explainer) sickReplicas(a *muster.App) (sick []*muster.Service, works int) {
+func (e Explainer) sickReplicas(a *model.App) (sick []*model.Service, works int) {
 	for s := range e.View.ReplicasOf(a.ID) {
-		if s.Gone() || s.Desired != muster.WantRunning {
+		if s.Gone() || s.Desired != model.WantRunning {
 			continue
 		}
 		severity := e.ServiceVerdict(s).Severity
 		if severity.IsProblem() {
 			sick = append(sick, s)
 		}
-		if s.Replica.Serving && s.Status == muster.ServiceRunning && severity != muster.SeverityCritical {
+		if s.Replica.Serving && s.Status == model.ServiceRunning && severity != model.SeverityCritical {
 			works++
 		}
 	}
@@ -229,9 +229,9 @@ func (e Explainer) sickReplicas(a *muster.App) (sick []*muster.Service, works in
 }
 
 // failedRelease returns the latest release of an app if it has failed, and no other rollout has begun.
-func (e Explainer) failedRelease(a *muster.App) *muster.Release {
+func (e Explainer) failedRelease(a *model.App) *model.Release {
 	latest := e.View.Release(a.ID, a.LatestRelease)
-	if latest == nil || latest.Status != muster.ReleaseFailed {
+	if latest == nil || latest.Status != model.ReleaseFailed {
 		return nil
 	}
 	return latest

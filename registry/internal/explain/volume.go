@@ -3,18 +3,18 @@ package explain
 import (
 	"slices"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // explainVolumes adds the missing volumes of an app, and the warnings about its volumes.
-func (w answer) explainVolumes(a *muster.App) {
+func (w answer) explainVolumes(a *model.App) {
 	for _, o := range w.Facts.VolumeRecordsOf(a) {
 		n := w.View.NodeByUID(o.Home)
-		if n == nil || n.Status != muster.Healthy {
+		if n == nil || n.Status != model.Healthy {
 			continue
 		}
 		for _, c := range n.Conditions {
-			if c.Code == muster.MissingVolume && c.Object == o.Name {
+			if c.Code == model.MissingVolume && c.Object == o.Name {
 				if a.WaitingReplicas == 0 { // otherwise its status says so
 					w.because("%s", c.Message)
 				}
@@ -28,15 +28,15 @@ func (w answer) explainVolumes(a *muster.App) {
 }
 
 // adviseOnMissingVolume adds the remedies for the condition VOLUME_MISSING.
-func (w answer) adviseOnMissingVolume(n *muster.Node, c muster.NodeCondition) {
-	w.advise(muster.Remedy{
+func (w answer) adviseOnMissingVolume(n *model.Node, c model.NodeCondition) {
+	w.advise(model.Remedy{
 		Title:   "Mount the disk of " + c.Object,
 		Text:    "mount the disk of " + c.Object + " on " + n.Hostname + ". If /etc/fstab lists it, as root: %s",
 		Command: "mount -a",
 		Host:    n.Hostname,
 	})
 	if slices.Contains(n.Volumes, c.Object) {
-		w.advise(muster.Remedy{
+		w.advise(model.Remedy{
 			Title:    "Accept the directory as " + c.Object,
 			Text:     "if you have replaced its directory on purpose: %s",
 			Command:  "muster volume accept " + c.Object + " --node " + string(n.ID),

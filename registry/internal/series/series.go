@@ -3,7 +3,7 @@ package series
 import (
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -58,19 +58,19 @@ func (s *Series) Add(at time.Time, cpuPercent float64, memoryMB int) {
 
 // Read returns the points between two times, with the shortest step that reaches back far enough from now. s may be
 // nil.
-func (s *Series) Read(from, until, now time.Time) *muster.UsageHistory {
+func (s *Series) Read(from, until, now time.Time) *model.UsageHistory {
 	k := 0
 	for k < len(tiers)-1 && now.Sub(from) > tiers[k].span {
 		k++
 	}
 	step := tiers[k].step
-	h := &muster.UsageHistory{Step: step, Points: []*muster.UsagePoint{}}
+	h := &model.UsageHistory{Step: step, Points: []*model.UsagePoint{}}
 	if s == nil {
 		return h
 	}
 	for _, p := range s.points[k] {
 		if p.step >= number(from, step) && p.step <= number(until, step) {
-			h.Points = append(h.Points, &muster.UsagePoint{
+			h.Points = append(h.Points, &model.UsagePoint{
 				At:         time.Unix(int64(p.step)*int64(step/time.Second), 0).UTC(),
 				CPUPercent: float64(int(p.cpu*10+0.5)) / 10, MemoryMB: int(p.memory + 0.5),
 			})

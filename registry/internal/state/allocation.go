@@ -5,7 +5,7 @@ import (
 	"iter"
 	"math"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // byFree orders the nodes that take new instances: those with the largest free share come first.
@@ -13,9 +13,9 @@ const byFree = "free"
 
 // Allocation sums up the use of a node by its instances. Batches update it with each change of an instance.
 type Allocation struct {
-	uid             muster.NodeUID
-	Held            muster.Capacity // by instances whose capacity is reserved
-	Addresses       int             // in use, also by instances that are stopped
+	uid             model.NodeUID
+	Held            model.Capacity // by instances whose capacity is reserved
+	Addresses       int            // in use, also by instances that are stopped
 	DesiredRevision int64
 	// The newest applied report. Older ones are ignored.
 	ReportIncarnation, ReportSequence int64
@@ -24,7 +24,7 @@ type Allocation struct {
 }
 
 // Allocation returns the Allocation of a node. It is never nil.
-func (v View) Allocation(uid muster.NodeUID) *Allocation {
+func (v View) Allocation(uid model.NodeUID) *Allocation {
 	if u := tableUse.get(v, byID, uid); u != nil {
 		return u
 	}
@@ -32,8 +32,8 @@ func (v View) Allocation(uid muster.NodeUID) *Allocation {
 }
 
 // EmptiestNodes walks the nodes that take new instances, those with the largest free share first.
-func (v View) EmptiestNodes() iter.Seq2[*muster.Node, *Allocation] {
-	return func(yield func(*muster.Node, *Allocation) bool) {
+func (v View) EmptiestNodes() iter.Seq2[*model.Node, *Allocation] {
+	return func(yield func(*model.Node, *Allocation) bool) {
 		for u := range tableUse.all(v, byFree) {
 			if n := v.NodeByUID(u.uid); v.Scope.SeesNode(n) && !yield(n, u) {
 				return
@@ -45,7 +45,7 @@ func (v View) EmptiestNodes() iter.Seq2[*muster.Node, *Allocation] {
 // allocate writes the allocation of a node, whose row must be up to date.
 func (b *Batch) allocate(u *Allocation) {
 	u.rank = nil
-	if n := b.View.NodeByUID(u.uid); n != nil && n.Status == muster.Healthy && n.Schedulable && n.Role == muster.Compute {
+	if n := b.View.NodeByUID(u.uid); n != nil && n.Status == model.Healthy && n.Schedulable && n.Role == model.Compute {
 		taken := 1 - min(max(b.freeShare(n, u.Held), 0), 1)
 		u.rank = binary.BigEndian.AppendUint32(nil, uint32(taken*math.MaxUint32))
 		u.rank = binary.BigEndian.AppendUint32(u.rank, uint32(u.Held.Instances))
@@ -54,14 +54,14 @@ func (b *Batch) allocate(u *Allocation) {
 	tableUse.put(b, u)
 }
 
-func (b *Batch) deallocate(uid muster.NodeUID) {
+func (b *Batch) deallocate(uid model.NodeUID) {
 	if u := tableUse.get(b.View, byID, uid); u != nil {
 		tableUse.delete(b, u)
 	}
 }
 
 // account updates the allocations of the nodes that the instance leaves and enters.
-func (b *Batch) account(before, after *muster.Instance) {
+func (b *Batch) account(before, after *model.Instance) {
 	if before != nil && before.NodeUID != "" {
 		u := *b.View.Allocation(before.NodeUID)
 		u.remove(before)
@@ -75,25 +75,25 @@ func (b *Batch) account(before, after *muster.Instance) {
 	}
 }
 
-func (u *Allocation) add(i *muster.Instance) {
+func (u *Allocation) add(i *model.Instance) {
 	if i.Reserved {
 		u.Held.CPUPercent += i.CPULimit
 		u.Held.MemoryMB += i.MemLimitMB
 		u.Held.Instances++
 	}
-	if i.Status != muster.Terminated {
+	if i.Status != model.Terminated {
 		u.Addresses++
 	}
 	u.DesiredRevision = max(u.DesiredRevision, i.DesiredRevision)
 }
 
-func (u *Allocation) remove(i *muster.Instance) {
+func (u *Allocation) remove(i *model.Instance) {
 	if i.Reserved {
 		u.Held.CPUPercent -= i.CPULimit
 		u.Held.MemoryMB -= i.MemLimitMB
 		u.Held.Instances--
 	}
-	if i.Status != muster.Terminated {
+	if i.Status != model.Terminated {
 		u.Addresses--
 	}
 }

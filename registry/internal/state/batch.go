@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Batch collects the mutations of one database transaction. The same changes are applied to memory first,
@@ -17,20 +17,20 @@ import (
 type Batch struct {
 	txn  *memdb.Txn
 	View View
-	seen func(muster.NodeUID) time.Time // last heartbeat of a node
+	seen func(model.NodeUID) time.Time // last heartbeat of a node
 	meta *Meta
 	from int64
 	tag  string
 
 	edits         map[string]objectStep // the last one of each object, by its id in the change log
-	stored        muster.Batch          // what the database gets
-	freeShare     func(*muster.Node, muster.Capacity) float64
+	stored        model.Batch           // what the database gets
+	freeShare     func(*model.Node, model.Capacity) float64
 	ports         PortRange // for services that ask for no certain node port
-	audit         []*muster.AuditEntry
-	requests      []*muster.Request
-	Changes       []*muster.Change // to append to the change log
-	Nudges        map[muster.NodeUID]Nudge
-	heard         []muster.NodeUID // nodes that registered or reported
+	audit         []*model.AuditEntry
+	requests      []*model.Request
+	Changes       []*model.Change // to append to the change log
+	Nudges        map[model.NodeUID]Nudge
+	heard         []model.NodeUID  // nodes that registered or reported
 	Peers         []PeerChange     // nodes whose routing changed
 	CapacityFreed bool             // capacity was freed, or a node became eligible
 	sequences     map[string]int64 // new values, only of the sequences that moved
@@ -38,10 +38,10 @@ type Batch struct {
 	broken        error            // applying a mutation panicked half-way: the batch must be aborted
 }
 
-func newBatch(db *memdb.MemDB, now time.Time, seen func(muster.NodeUID) time.Time) *Batch {
+func newBatch(db *memdb.MemDB, now time.Time, seen func(model.NodeUID) time.Time) *Batch {
 	txn := db.Txn(true)
 	b := &Batch{
-		txn: txn, View: View{txn: txn}, seen: seen, tag: randomTag(), Nudges: map[muster.NodeUID]Nudge{},
+		txn: txn, View: View{txn: txn}, seen: seen, tag: randomTag(), Nudges: map[model.NodeUID]Nudge{},
 		edits: map[string]objectStep{},
 	}
 	b.meta = b.View.Meta().clone()
@@ -67,7 +67,7 @@ func (b *Batch) durable() bool {
 }
 
 // Run applies one mutation on top of the earlier ones. A mutation that fails or panics changes nothing.
-func (b *Batch) Run(actor muster.Actor, mutation Mutation) (err error) {
+func (b *Batch) Run(actor model.Actor, mutation Mutation) (err error) {
 	w := &Writes{}
 	applying := false
 	defer func() {
@@ -98,9 +98,9 @@ func (b *Batch) finish() {
 }
 
 // log appends a change to the change log and gives it the next revision.
-func (b *Batch) log(actor muster.Actor, kind muster.ChangeKind, objectID string) *muster.Change {
-	b.meta.Head = muster.Position{Revision: b.meta.Head.Revision + 1, Tag: b.tag}
-	c := &muster.Change{
+func (b *Batch) log(actor model.Actor, kind model.ChangeKind, objectID string) *model.Change {
+	b.meta.Head = model.Position{Revision: b.meta.Head.Revision + 1, Tag: b.tag}
+	c := &model.Change{
 		Revision: b.meta.Head.Revision, Epoch: b.meta.Epoch, Batch: b.tag, At: b.meta.at,
 		Kind: kind, ObjectID: objectID, Actor: actor.Name, ActorKey: actor.Key, ActorAddr: actor.Addr,
 	}
@@ -125,17 +125,17 @@ func (b *Batch) KeysChanged() bool {
 }
 
 // ForgottenNodes returns the nodes that the batch deletes.
-func (b *Batch) ForgottenNodes() []muster.NodeUID { return b.stored.DeletedNodes }
+func (b *Batch) ForgottenNodes() []model.NodeUID { return b.stored.DeletedNodes }
 
 // ForgottenKeys returns the keys that the batch deletes.
-func (b *Batch) ForgottenKeys() []muster.KeyID { return b.stored.DeletedKeys }
+func (b *Batch) ForgottenKeys() []model.KeyID { return b.stored.DeletedKeys }
 
 // rows returns the rows for the database.
-func (b *Batch) rows() (*muster.Batch, error) {
+func (b *Batch) rows() (*model.Batch, error) {
 	if b.broken != nil {
 		return nil, b.broken
 	}
-	b.stored = muster.Batch{
+	b.stored = model.Batch{
 		Epoch: b.meta.Epoch, Term: b.meta.term, From: b.from, To: b.meta.Head.Revision, Tag: b.tag,
 		Requests: b.requests, Changes: b.Changes, Audit: b.audit, Sequences: b.sequences,
 	}

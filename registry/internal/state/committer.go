@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Mutation reads the view and adds its changes to the writes, or returns why it refuses. It must have no other side
@@ -20,7 +20,7 @@ type Mutation func(View, *Writes) error
 
 // call is a queued mutation. Its caller waits on done.
 type call struct {
-	actor    muster.Actor
+	actor    model.Actor
 	mutation Mutation
 	done     chan outcome // buffered: the committer never waits for a caller that left
 }
@@ -36,9 +36,9 @@ type Hooks interface {
 	Settle(b *Batch)
 	// Heard is told which nodes registered or reported once their batch is durable, or may be, and before it is
 	// visible: a sweep must not find a node that registered without a heartbeat.
-	Heard(nodes []muster.NodeUID)
+	Heard(nodes []model.NodeUID)
 	// LastSeen returns when a node was last heard of; zero: not yet.
-	LastSeen(uid muster.NodeUID) time.Time
+	LastSeen(uid model.NodeUID) time.Time
 	// Committed runs after the batch has become visible.
 	Committed(b *Batch)
 	// Reload calls load with the state of the database. The committer retries it until it succeeds.
@@ -56,7 +56,7 @@ type CommitterOptions struct {
 	Ports    PortRange
 	// FreeShare returns how much of a node is free, from 0 to 1, when its instances hold that capacity. New instances
 	// are placed on the emptiest nodes.
-	FreeShare func(n *muster.Node, held muster.Capacity) float64
+	FreeShare func(n *model.Node, held model.Capacity) float64
 }
 
 // Committer runs all mutations, one after the other, and commits many of them in one database transaction.
@@ -109,7 +109,7 @@ func (c *Committer) Try(m Mutation) error {
 	b := newBatch(c.db.Load().Snapshot(), Stamp(c.Now()), c.Hooks.LastSeen)
 	b.ports, b.freeShare = c.Ports, c.FreeShare
 	defer b.txn.Abort()
-	return b.Run(muster.Actor{}, m)
+	return b.Run(model.Actor{}, m)
 }
 
 // CountRows has n count the rows that views read from now on. It must be called before Run.
@@ -134,7 +134,7 @@ type CommitterStats struct {
 }
 
 // CommitNow runs a mutation outside of run: before it, after it, or in a hook between two batches.
-func (c *Committer) CommitNow(ctx context.Context, actor muster.Actor, m Mutation) error {
+func (c *Committer) CommitNow(ctx context.Context, actor model.Actor, m Mutation) error {
 	done := make(chan outcome, 1)
 	c.commit(ctx, []call{{actor: actor, mutation: m, done: done}})
 	return (<-done).err
@@ -142,7 +142,7 @@ func (c *Committer) CommitNow(ctx context.Context, actor muster.Actor, m Mutatio
 
 // Submit queues a mutation and waits until it is committed or refused. It returns the revision. When ctx ends first,
 // the mutation may still be committed.
-func (c *Committer) Submit(ctx context.Context, actor muster.Actor, m Mutation) (int64, error) {
+func (c *Committer) Submit(ctx context.Context, actor model.Actor, m Mutation) (int64, error) {
 	if !c.ready.Load() {
 		return 0, unavailable("the state is being loaded from the database again")
 	}
@@ -169,8 +169,8 @@ func (c *Committer) Submit(ctx context.Context, actor muster.Actor, m Mutation) 
 	}
 }
 
-func unavailable(why string) *muster.Error {
-	return muster.Errorf(muster.Unavailable,
+func unavailable(why string) *model.Error {
+	return model.Errorf(model.Unavailable,
 		"%s; it may or may not have happened: try again with the same requestId", why)
 }
 
@@ -195,8 +195,8 @@ func (c *Committer) Run(ctx context.Context) error {
 // Restore is the evidence that the database was restored from a backup.
 type Restore struct {
 	Reason string
-	Fork   *muster.ServerStart // where the lost history departed
-	Epochs int                 // number of epochs to begin; each one raises the id sequences
+	Fork   *model.ServerStart // where the lost history departed
+	Epochs int                // number of epochs to begin; each one raises the id sequences
 }
 
 // epochCall asks for a new epoch.
@@ -301,12 +301,12 @@ func (c *Committer) commit(ctx context.Context, calls []call) {
 		for i, call := range calls {
 			call.done <- c.present(outcomes[i])
 		}
-	case errors.Is(err, muster.ErrOutcomeUnknown):
+	case errors.Is(err, model.ErrOutcomeUnknown):
 		c.ready.Store(false)
 		c.Hooks.Heard(b.heard)
 		c.Logger.Error("the outcome of a commit is unknown; loading the state again", "err", err)
 		refuse(calls, unavailable("the database did not say whether it committed"))
-	case muster.CodeOf(err) == muster.Unavailable:
+	case model.CodeOf(err) == model.Unavailable:
 		c.failures.Add(1)
 		c.Logger.Warn("a commit failed", "calls", len(calls), "err", err)
 		refuse(calls, err)
@@ -346,7 +346,7 @@ func (c *Committer) write(ctx context.Context, b *Batch) error {
 
 // present logs internal errors, whose text the transport hides from callers.
 func (c *Committer) present(o outcome) outcome {
-	if o.err != nil && muster.CodeOf(o.err) == muster.Internal {
+	if o.err != nil && model.CodeOf(o.err) == model.Internal {
 		c.Logger.Error("a mutation failed", "err", o.err)
 	}
 	return o

@@ -3,44 +3,44 @@ package state
 import (
 	"iter"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
-const tableCondition table[muster.Condition] = "condition"
+const tableCondition table[model.Condition] = "condition"
 
-func conditions() kind[muster.ConditionName, muster.Condition] {
-	return kind[muster.ConditionName, muster.Condition]{
-		table: tableCondition, log: muster.KindCluster,
-		key:      func(c *muster.Condition) muster.ConditionName { return c.Name },
-		encode:   text[muster.ConditionName],
-		revision: func(c *muster.Condition) *int64 { return &c.Revision },
+func conditions() kind[model.ConditionName, model.Condition] {
+	return kind[model.ConditionName, model.Condition]{
+		table: tableCondition, log: model.KindCluster,
+		key:      func(c *model.Condition) model.ConditionName { return c.Name },
+		encode:   text[model.ConditionName],
+		revision: func(c *model.Condition) *int64 { return &c.Revision },
 
-		loaded: func(s *muster.State) []*muster.Condition { return s.Conditions },
-		saved:  func(b *muster.Batch) (*[]*muster.Condition, *[]muster.ConditionName) { return &b.Conditions, nil },
-		logged: func(c *muster.Change) **muster.Condition { return &c.Condition },
+		loaded: func(s *model.State) []*model.Condition { return s.Conditions },
+		saved:  func(b *model.Batch) (*[]*model.Condition, *[]model.ConditionName) { return &b.Conditions, nil },
+		logged: func(c *model.Change) **model.Condition { return &c.Condition },
 
-		status: func(c *muster.Condition) (string, string) { return string(c.Status), c.Reason },
+		status: func(c *model.Condition) (string, string) { return string(c.Status), c.Reason },
 	}
 }
 
 // Condition writes a condition of the cluster.
-func (w *Writes) Condition(c *muster.Condition) { w.add(conditions().write(c, c.Reason)) }
+func (w *Writes) Condition(c *model.Condition) { w.add(conditions().write(c, c.Reason)) }
 
 // Condition returns a condition of the cluster, or nil when it never held.
-func (v View) Condition(name muster.ConditionName) *muster.Condition {
+func (v View) Condition(name model.ConditionName) *model.Condition {
 	return tableCondition.get(v, byID, name)
 }
 
 // Holds reports whether a condition of the cluster holds.
-func (v View) Holds(name muster.ConditionName) bool {
+func (v View) Holds(name model.ConditionName) bool {
 	c := v.Condition(name)
-	return c != nil && c.Status == muster.Holds
+	return c != nil && c.Status == model.Holds
 }
 
 // Conditions walks the conditions that hold or have held.
-func (v View) Conditions() iter.Seq[*muster.Condition] { return tableCondition.all(v, byID) }
+func (v View) Conditions() iter.Seq[*model.Condition] { return tableCondition.all(v, byID) }
 
 // WalkConditions walks the conditions of the cluster that hold, or nothing.
 func (v View) WalkConditions(wanted bool) Walk {
-	return conditions().walk(v, byID, func(c *muster.Condition) bool { return wanted && c.Status == muster.Holds })
+	return conditions().walk(v, byID, func(c *model.Condition) bool { return wanted && c.Status == model.Holds })
 }

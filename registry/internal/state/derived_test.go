@@ -11,35 +11,35 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // memory is a Store that accepts every batch and has only the changes.
 type memory struct {
 	state.Store
-	changes []*muster.Change
+	changes []*model.Change
 }
 
-func (m *memory) Commit(_ context.Context, b *muster.Batch) error {
+func (m *memory) Commit(_ context.Context, b *model.Batch) error {
 	m.changes = append(m.changes, b.Changes...)
 	return nil
 }
 
 type noHooks struct{}
 
-func (noHooks) Settle(*state.Batch)               {}
-func (noHooks) Heard([]muster.NodeUID)            {}
-func (noHooks) LastSeen(muster.NodeUID) time.Time { return time.Time{} }
-func (noHooks) Committed(*state.Batch)            {}
-func (noHooks) Reload(context.Context) error      { return nil }
-func freeShare(n *muster.Node, held muster.Capacity) float64 {
+func (noHooks) Settle(*state.Batch)              {}
+func (noHooks) Heard([]model.NodeUID)            {}
+func (noHooks) LastSeen(model.NodeUID) time.Time { return time.Time{} }
+func (noHooks) Committed(*state.Batch)           {}
+func (noHooks) Reload(context.Context) error     { return nil }
+func freeShare(n *model.Node, held model.Capacity) float64 {
 	return 1 - float64(held.MemoryMB)/float64(n.MemoryMB)
 }
 
 var network = netip.MustParsePrefix("10.1.0.0/19") // 32 subnets
 
-func committer(t *testing.T, store *memory, s *muster.State) *state.Committer {
+func committer(t *testing.T, store *memory, s *model.State) *state.Committer {
 	t.Helper()
 	c := state.NewCommitter(state.CommitterOptions{
 		Store: store, Hooks: noHooks{}, Logger: slog.New(slog.DiscardHandler), Now: time.Now,
@@ -54,7 +54,7 @@ func committer(t *testing.T, store *memory, s *muster.State) *state.Committer {
 
 // change makes one random change of nodes and instances.
 func change(dice *rand.Rand, v state.View, w *state.Writes) {
-	uid := muster.NodeUID(fmt.Sprintf("n-%d", dice.IntN(40)))
+	uid := model.NodeUID(fmt.Sprintf("n-%d", dice.IntN(40)))
 	n := v.NodeByUID(uid)
 	on := slices.Collect(v.InstancesOn(uid))
 	switch {
@@ -64,7 +64,7 @@ func change(dice *rand.Rand, v state.View, w *state.Writes) {
 			subnet, ok = netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 1, byte(dice.IntN(34)), 0}), 24), true
 		}
 		if ok {
-			w.Node(&muster.Node{UID: uid, ID: muster.NodeID(uid), Subnet: subnet.String(), MemoryMB: 1024 << dice.IntN(2), Status: muster.Healthy, Schedulable: true, Role: muster.Compute}, "")
+			w.Node(&model.Node{UID: uid, ID: model.NodeID(uid), Subnet: subnet.String(), MemoryMB: 1024 << dice.IntN(2), Status: model.Healthy, Schedulable: true, Role: model.Compute}, "")
 		}
 	case len(on) == 0 && dice.IntN(2) == 0:
 		w.ForgetNode(n, "")
@@ -75,28 +75,28 @@ func change(dice *rand.Rand, v state.View, w *state.Writes) {
 	case len(on) > 0 && dice.IntN(2) == 0:
 		w.Forget(on[0], "")
 	default:
-		id := muster.InstanceIDOf(v.Meta().Sequences[muster.InstanceSequence] + 1)
-		w.Instance(&muster.Instance{ID: id, NodeUID: uid, MemLimitMB: 64, Reserved: true, Status: muster.Provisioning}, "")
+		id := model.InstanceIDOf(v.Meta().Sequences[model.InstanceSequence] + 1)
+		w.Instance(&model.Instance{ID: id, NodeUID: uid, MemLimitMB: 64, Reserved: true, Status: model.Provisioning}, "")
 	}
 }
 
 // check compares the derived tables with what the nodes and instances of the view say.
 func check(t *testing.T, v state.View) {
 	t.Helper()
-	taken, held := map[string]bool{}, map[muster.NodeUID]muster.Capacity{}
+	taken, held := map[string]bool{}, map[model.NodeUID]model.Capacity{}
 	for i := range v.Instances() {
 		h := held[i.NodeUID]
 		h.MemoryMB, h.Instances = h.MemoryMB+i.MemLimitMB, h.Instances+1
 		held[i.NodeUID] = h
 	}
-	var want, got []*muster.Node
+	var want, got []*model.Node
 	for n := range v.Nodes() {
 		taken[n.Subnet] = true
 		if n.Schedulable {
 			want = append(want, n)
 		}
 	}
-	slices.SortFunc(want, func(a, b *muster.Node) int {
+	slices.SortFunc(want, func(a, b *model.Node) int {
 		return cmp.Or(cmp.Compare(freeShare(b, held[b.UID]), freeShare(a, held[a.UID])), held[a.UID].Instances-held[b.UID].Instances, cmp.Compare(a.ID, b.ID))
 	})
 	for n := range v.EmptiestNodes() {
@@ -119,15 +119,15 @@ func check(t *testing.T, v state.View) {
 func TestView_DerivedTablesFollowEachChange(t *testing.T) {
 	for seed := range uint64(20) {
 		dice := rand.New(rand.NewPCG(seed, 0))
-		c := committer(t, &memory{}, &muster.State{ClusterUID: "c"})
+		c := committer(t, &memory{}, &model.State{ClusterUID: "c"})
 		for range 300 {
-			if err := c.CommitNow(t.Context(), muster.Actor{}, func(v state.View, w *state.Writes) error { change(dice, v, w); return nil }); err != nil {
+			if err := c.CommitNow(t.Context(), model.Actor{}, func(v state.View, w *state.Writes) error { change(dice, v, w); return nil }); err != nil {
 				t.Fatal(err)
 			}
 			check(t, c.Snapshot())
 		}
 		v := c.Snapshot()
-		again := committer(t, &memory{}, &muster.State{ClusterUID: "c", Nodes: slices.Collect(v.Nodes()), Instances: slices.Collect(v.Instances())})
+		again := committer(t, &memory{}, &model.State{ClusterUID: "c", Nodes: slices.Collect(v.Nodes()), Instances: slices.Collect(v.Instances())})
 		check(t, again.Snapshot())
 	}
 }

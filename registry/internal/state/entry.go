@@ -6,35 +6,35 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
-	tableEntry table[muster.Entry] = "entry"
+	tableEntry table[model.Entry] = "entry"
 
 	byOwner = "owner"
 )
 
 // entries describes the entries of the registration feed.
-func entries() kind[string, muster.Entry] {
-	return kind[string, muster.Entry]{
-		table: tableEntry, log: muster.KindRegistration,
-		key:      func(e *muster.Entry) string { return e.Key },
+func entries() kind[string, model.Entry] {
+	return kind[string, model.Entry]{
+		table: tableEntry, log: model.KindRegistration,
+		key:      func(e *model.Entry) string { return e.Key },
 		encode:   text[string],
-		revision: func(e *muster.Entry) *int64 { return &e.Revision },
+		revision: func(e *model.Entry) *int64 { return &e.Revision },
 
-		loaded: func(s *muster.State) []*muster.Entry { return s.Entries },
-		saved:  func(b *muster.Batch) (*[]*muster.Entry, *[]string) { return &b.Entries, &b.DeletedEntries },
-		logged: func(c *muster.Change) **muster.Entry { return &c.Entry },
+		loaded: func(s *model.State) []*model.Entry { return s.Entries },
+		saved:  func(b *model.Batch) (*[]*model.Entry, *[]string) { return &b.Entries, &b.DeletedEntries },
+		logged: func(c *model.Change) **model.Entry { return &c.Entry },
 
 		indexes: func() []*memdb.IndexSchema {
 			return []*memdb.IndexSchema{
-				index(byName, func(e *muster.Entry) string { return e.Service }, text),
+				index(byName, func(e *model.Entry) string { return e.Service }, text),
 				{Name: byOwner, AllowMissing: true, Indexer: ownerIndex{}},
 			}
 		},
-		id:     (*muster.Entry).ObjectID,
-		status: func(e *muster.Entry) (string, string) { return string(e.Status), "" },
+		id:     (*model.Entry).ObjectID,
+		status: func(e *model.Entry) (string, string) { return string(e.Status), "" },
 	}
 }
 
@@ -42,7 +42,7 @@ func entries() kind[string, muster.Entry] {
 type ownerIndex struct{}
 
 func (ownerIndex) FromObject(row any) (bool, [][]byte, error) {
-	e, ok := row.(*muster.Entry)
+	e, ok := row.(*model.Entry)
 	if !ok {
 		return false, nil, fmt.Errorf("index: want an entry, got %T", row)
 	}
@@ -54,32 +54,32 @@ func (ownerIndex) FromObject(row any) (bool, [][]byte, error) {
 }
 
 func (ownerIndex) FromArgs(args ...any) ([]byte, error) {
-	return indexer[muster.Entry, string]{encode: text[string]}.FromArgs(args...)
+	return indexer[model.Entry, string]{encode: text[string]}.FromArgs(args...)
 }
 
 // Entry writes an entry of the registration feed. The caller passes a copy and does not change it afterwards.
-func (w *Writes) Entry(e *muster.Entry, reason string) { w.add(entries().write(e, reason)) }
+func (w *Writes) Entry(e *model.Entry, reason string) { w.add(entries().write(e, reason)) }
 
 // ForgetEntry deletes an entry of the registration feed.
-func (w *Writes) ForgetEntry(e *muster.Entry, reason string) { w.add(entries().remove(e, reason)) }
+func (w *Writes) ForgetEntry(e *model.Entry, reason string) { w.add(entries().remove(e, reason)) }
 
 // Entry returns the entry of the registration feed with that key, or nil.
-func (v View) Entry(key string) *muster.Entry { return tableEntry.get(v, byID, key) }
+func (v View) Entry(key string) *model.Entry { return tableEntry.get(v, byID, key) }
 
 // Entries walks all entries in order of their key, those of services and those registered by hand.
-func (v View) Entries() iter.Seq[*muster.Entry] { return tableEntry.all(v, byID) }
+func (v View) Entries() iter.Seq[*model.Entry] { return tableEntry.all(v, byID) }
 
 // HasEntries reports whether a service has an entry in the feed.
-func (v View) HasEntries(id muster.ServiceID) bool {
+func (v View) HasEntries(id model.ServiceID) bool {
 	return tableEntry.get(v, byOwner, string(id)) != nil
 }
 
 // EntriesNamed walks the entries with that service name.
-func (v View) EntriesNamed(service string) iter.Seq[*muster.Entry] {
+func (v View) EntriesNamed(service string) iter.Seq[*model.Entry] {
 	return tableEntry.all(v, byName, service)
 }
 
 // WalkEntries walks the entries that the filter selects.
-func (v View) WalkEntries(f muster.RegistrationFilter) Walk {
-	return entries().walk(v, byID, func(e *muster.Entry) bool { return f.Matches(&e.Registration) })
+func (v View) WalkEntries(f model.RegistrationFilter) Walk {
+	return entries().walk(v, byID, func(e *model.Entry) bool { return f.Matches(&e.Registration) })
 }

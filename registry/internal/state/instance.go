@@ -5,47 +5,47 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
-	tableInstance table[muster.Instance] = "instance"
+	tableInstance table[model.Instance] = "instance"
 
 	byStatus = "status"
 )
 
-func instances() kind[muster.InstanceID, muster.Instance] {
-	return kind[muster.InstanceID, muster.Instance]{
-		table: tableInstance, log: muster.KindInstance,
-		key:      func(i *muster.Instance) muster.InstanceID { return i.ID },
+func instances() kind[model.InstanceID, model.Instance] {
+	return kind[model.InstanceID, model.Instance]{
+		table: tableInstance, log: model.KindInstance,
+		key:      func(i *model.Instance) model.InstanceID { return i.ID },
 		encode:   InstanceNumber,
-		revision: func(i *muster.Instance) *int64 { return &i.Revision },
+		revision: func(i *model.Instance) *int64 { return &i.Revision },
 
-		loaded: func(s *muster.State) []*muster.Instance { return s.Instances },
-		saved: func(b *muster.Batch) (*[]*muster.Instance, *[]muster.InstanceID) {
+		loaded: func(s *model.State) []*model.Instance { return s.Instances },
+		saved: func(b *model.Batch) (*[]*model.Instance, *[]model.InstanceID) {
 			return &b.Instances, &b.DeletedInstances
 		},
-		logged: func(c *muster.Change) **muster.Instance { return &c.Instance },
+		logged: func(c *model.Change) **model.Instance { return &c.Instance },
 
 		indexes:   instanceIndexes,
-		sequence:  muster.InstanceSequence,
-		status:    func(i *muster.Instance) (string, string) { return string(i.Status), i.StatusReason },
-		mayBecome: mayBecome[muster.InstanceStatus],
-		facets:    func(i *muster.Instance) *muster.Facets { return &muster.Facets{Labels: i.Labels, NodeUID: i.NodeUID} },
+		sequence:  model.InstanceSequence,
+		status:    func(i *model.Instance) (string, string) { return string(i.Status), i.StatusReason },
+		mayBecome: mayBecome[model.InstanceStatus],
+		facets:    func(i *model.Instance) *model.Facets { return &model.Facets{Labels: i.Labels, NodeUID: i.NodeUID} },
 		changed:   (*Batch).instanceChanged,
 	}
 }
 
 func instanceIndexes() []*memdb.IndexSchema {
 	return []*memdb.IndexSchema{
-		index(byNode, func(i *muster.Instance) muster.NodeUID { return i.NodeUID }, optional),
+		index(byNode, func(i *model.Instance) model.NodeUID { return i.NodeUID }, optional),
 		index(byName, givenName, optional),
-		index(byStatus, func(i *muster.Instance) muster.InstanceStatus { return i.Status }, text),
+		index(byStatus, func(i *model.Instance) model.InstanceStatus { return i.Status }, text),
 	}
 }
 
 // instanceChanged updates the allocations of nodes and the services of the instance.
-func (b *Batch) instanceChanged(c change[muster.Instance]) {
+func (b *Batch) instanceChanged(c change[model.Instance]) {
 	if c.before != nil && c.after != nil { // see serviceChanged
 		c.after.DesiredRevision = max(c.after.DesiredRevision, c.before.DesiredRevision)
 	}
@@ -58,16 +58,16 @@ func (b *Batch) instanceChanged(c change[muster.Instance]) {
 }
 
 // Instance writes an instance. The caller passes a copy and does not change it afterwards.
-func (w *Writes) Instance(i *muster.Instance, reason string) { w.add(instances().write(i, reason)) }
+func (w *Writes) Instance(i *model.Instance, reason string) { w.add(instances().write(i, reason)) }
 
 // Assign writes an instance and raises the desired revision of its node.
-func (w *Writes) Assign(i *muster.Instance, reason string) { w.add(instances().assign(i, reason)) }
+func (w *Writes) Assign(i *model.Instance, reason string) { w.add(instances().assign(i, reason)) }
 
 // Forget deletes an instance and its services.
-func (w *Writes) Forget(i *muster.Instance, reason string) { w.add(instances().remove(i, reason)) }
+func (w *Writes) Forget(i *model.Instance, reason string) { w.add(instances().remove(i, reason)) }
 
 // Instance returns the instance, or nil.
-func (v View) Instance(id muster.InstanceID) *muster.Instance {
+func (v View) Instance(id model.InstanceID) *model.Instance {
 	i := v.AnyInstance(id)
 	if i == nil || !v.Scope.SeesInstance(v, i) {
 		return nil
@@ -76,15 +76,15 @@ func (v View) Instance(id muster.InstanceID) *muster.Instance {
 }
 
 // AnyInstance returns the instance, also when it is outside of the scope, or nil.
-func (v View) AnyInstance(id muster.InstanceID) *muster.Instance {
+func (v View) AnyInstance(id model.InstanceID) *model.Instance {
 	return tableInstance.get(v, byID, id)
 }
 
 // Instances walks all instances in order of their number.
-func (v View) Instances() iter.Seq[*muster.Instance] { return v.seen(tableInstance.all(v, byID)) }
+func (v View) Instances() iter.Seq[*model.Instance] { return v.seen(tableInstance.all(v, byID)) }
 
 // InstancesFrom walks the instances from an id on. An empty id means all instances.
-func (v View) InstancesFrom(id muster.InstanceID) iter.Seq[*muster.Instance] {
+func (v View) InstancesFrom(id model.InstanceID) iter.Seq[*model.Instance] {
 	if id == "" {
 		return v.Instances()
 	}
@@ -92,25 +92,25 @@ func (v View) InstancesFrom(id muster.InstanceID) iter.Seq[*muster.Instance] {
 }
 
 // HasInstances reports whether the node has an instance, also outside of the scope.
-func (v View) HasInstances(uid muster.NodeUID) bool { return tableInstance.get(v, byNode, uid) != nil }
+func (v View) HasInstances(uid model.NodeUID) bool { return tableInstance.get(v, byNode, uid) != nil }
 
 // InstancesOn walks a node's instances in order of their number.
-func (v View) InstancesOn(uid muster.NodeUID) iter.Seq[*muster.Instance] {
+func (v View) InstancesOn(uid model.NodeUID) iter.Seq[*model.Instance] {
 	return v.seen(tableInstance.all(v, byNode, uid))
 }
 
 // InstancesIn walks the instances in a status in order of their number.
-func (v View) InstancesIn(s muster.InstanceStatus) iter.Seq[*muster.Instance] {
+func (v View) InstancesIn(s model.InstanceStatus) iter.Seq[*model.Instance] {
 	return v.seen(tableInstance.all(v, byStatus, s))
 }
 
 // WalkInstances walks the instances that keep selects.
-func (v View) WalkInstances(keep func(*muster.Instance) bool) Walk {
-	return instances().walk(v, byID, func(i *muster.Instance) bool { return v.Scope.SeesInstance(v, i) && keep(i) })
+func (v View) WalkInstances(keep func(*model.Instance) bool) Walk {
+	return instances().walk(v, byID, func(i *model.Instance) bool { return v.Scope.SeesInstance(v, i) && keep(i) })
 }
 
 // NodeOf returns the node of an instance, or "" when the instance is nil or has none.
-func NodeOf(i *muster.Instance) muster.NodeUID {
+func NodeOf(i *model.Instance) model.NodeUID {
 	if i == nil {
 		return ""
 	}

@@ -6,21 +6,21 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // kind describes the objects of one kind: their table in memory, and their places in the change log and in the
 // database. K is the type of their primary key.
 type kind[K ~string, T any] struct {
 	table    table[T]
-	log      muster.ChangeKind // its name in the change log
+	log      model.ChangeKind // its name in the change log
 	key      func(*T) K
 	encode   func(K) []byte // encodes keys so that they sort in the order of the table
 	revision func(*T) *int64
 
-	loaded func(*muster.State) []*T
-	saved  func(*muster.Batch) (written *[]*T, deleted *[]K) // deleted is nil when objects are never deleted
-	logged func(*muster.Change) **T
+	loaded func(*model.State) []*T
+	saved  func(*model.Batch) (written *[]*T, deleted *[]K) // deleted is nil when objects are never deleted
+	logged func(*model.Change) **T
 
 	// The other fields are optional.
 
@@ -30,7 +30,7 @@ type kind[K ~string, T any] struct {
 	sequence  string                           // issues the numbers in the keys
 	status    func(*T) (status, reason string) // nil: the objects have no status
 	mayBecome func(from, to string) bool       // whether a status may follow another; nil: always
-	facets    func(*T) *muster.Facets          // of the object before a change, for the filters of subscriptions
+	facets    func(*T) *model.Facets           // of the object before a change, for the filters of subscriptions
 	changed   func(*Batch, change[T])          // updates what depends on the object
 	// stampDeleted makes the change log show a deleted object with the revision of its deletion. Otherwise it has the
 	// revision of the last change before.
@@ -40,7 +40,7 @@ type kind[K ~string, T any] struct {
 // change is a change of an object, after its table was updated. Readers do not see it yet, so kind.changed may still
 // set fields of the new state that are in no index.
 type change[T any] struct {
-	actor   muster.Actor
+	actor   model.Actor
 	before  *T   // nil: the object is new
 	after   *T   // nil: the object was deleted
 	desired bool // the change raises the desired revision of a node, whose agent has to apply it
@@ -71,7 +71,7 @@ func (k kind[K, T]) remove(object *T, reason string) *edit[K, T] {
 }
 
 // apply changes the table and appends the change to the log.
-func (e *edit[K, T]) apply(b *Batch, actor muster.Actor) {
+func (e *edit[K, T]) apply(b *Batch, actor model.Actor) {
 	k, object := &e.kind, e.object
 	before := k.get(b.View, k.key(object))
 	c := b.log(actor, k.log, k.idOf(object))
@@ -133,7 +133,7 @@ func (e *edit[K, T]) target() string {
 }
 
 // save adds the object to the rows for the database.
-func (e *edit[K, T]) save(rows *muster.Batch) {
+func (e *edit[K, T]) save(rows *model.Batch) {
 	written, deleted := e.kind.saved(rows)
 	if e.deleted {
 		*deleted = append(*deleted, e.kind.key(e.object))
@@ -178,7 +178,7 @@ func (k kind[K, T]) schema() *memdb.TableSchema {
 }
 
 // load puts the objects that the database has into the table.
-func (k kind[K, T]) load(b *Batch, s *muster.State) {
+func (k kind[K, T]) load(b *Batch, s *model.State) {
 	for _, object := range k.loaded(s) {
 		k.table.put(b, object)
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -22,10 +22,10 @@ type object[K ~string, T any] struct {
 // test writes the object twice and deletes it.
 func (o object[K, T]) test(t *testing.T) {
 	store := &memory{}
-	c := committer(t, store, &muster.State{ClusterUID: "c"})
+	c := committer(t, store, &model.State{ClusterUID: "c"})
 	commit := func(m state.Mutation) state.View {
 		t.Helper()
-		if err := c.CommitNow(t.Context(), muster.Actor{Name: "test"}, m); err != nil {
+		if err := c.CommitNow(t.Context(), model.Actor{Name: "test"}, m); err != nil {
 			t.Fatal(err)
 		}
 		return c.Snapshot()
@@ -59,59 +59,59 @@ func (o object[K, T]) test(t *testing.T) {
 
 func TestWrites_EachKindOfObject(t *testing.T) {
 	for name, o := range map[string]interface{ test(*testing.T) }{
-		"node": object[muster.NodeUID, muster.Node]{
+		"node": object[model.NodeUID, model.Node]{
 			"n", "n",
-			muster.Node{UID: "n", ID: "web", Status: muster.Healthy, MemoryMB: 1024},
+			model.Node{UID: "n", ID: "web", Status: model.Healthy, MemoryMB: 1024},
 			(*state.Writes).Node, (*state.Writes).ForgetNode, state.View.NodeByUID,
 		},
-		"instance": object[muster.InstanceID, muster.Instance]{
+		"instance": object[model.InstanceID, model.Instance]{
 			"i-1", "i-1",
-			muster.Instance{ID: "i-1", Status: muster.Pending},
+			model.Instance{ID: "i-1", Status: model.Pending},
 			(*state.Writes).Instance, (*state.Writes).Forget, state.View.Instance,
 		},
-		"service": object[muster.ServiceID, muster.Service]{
+		"service": object[model.ServiceID, model.Service]{
 			"svc-1", "svc-1",
-			muster.Service{ID: "svc-1", InstanceID: "i-1", Status: muster.ServicePending},
+			model.Service{ID: "svc-1", InstanceID: "i-1", Status: model.ServicePending},
 			(*state.Writes).Service, (*state.Writes).ForgetService, state.View.Service,
 		},
-		"image": object[string, muster.Image]{
+		"image": object[string, model.Image]{
 			"image/debian", "debian",
-			muster.Image{Name: "debian"},
+			model.Image{Name: "debian"},
 			(*state.Writes).Image, (*state.Writes).ForgetImage, state.View.Image,
 		},
-		"app": object[muster.AppID, muster.App]{
+		"app": object[model.AppID, model.App]{
 			"app-1", "app-1",
-			muster.App{ID: "app-1", Name: "web"},
+			model.App{ID: "app-1", Name: "web"},
 			(*state.Writes).App, (*state.Writes).ForgetApp, state.View.App,
 		},
-		"release": object[string, muster.Release]{
+		"release": object[string, model.Release]{
 			"app-1/1", "app-1/1",
-			muster.Release{ID: "app-1/1", AppID: "app-1", Number: 1},
+			model.Release{ID: "app-1/1", AppID: "app-1", Number: 1},
 			(*state.Writes).Release, (*state.Writes).ForgetRelease, state.View.ReleaseByID,
 		},
-		"volume record": object[string, muster.VolumeRecord]{
+		"volume record": object[string, model.VolumeRecord]{
 			"volume/data", "data",
-			muster.VolumeRecord{Name: "data"},
+			model.VolumeRecord{Name: "data"},
 			(*state.Writes).VolumeRecord, (*state.Writes).ForgetVolumeRecord, state.View.VolumeRecord,
 		},
-		"volume job": object[string, muster.VolumeJob]{
+		"volume job": object[string, model.VolumeJob]{
 			"job-1", "job-1",
-			muster.VolumeJob{ID: "job-1"},
+			model.VolumeJob{ID: "job-1"},
 			(*state.Writes).VolumeJob, (*state.Writes).ForgetVolumeJob, state.View.VolumeJob,
 		},
-		"entry": object[string, muster.Entry]{
+		"entry": object[string, model.Entry]{
 			"registration/e", "e",
-			muster.Entry{Key: "e", Owners: []string{muster.ManualOwner}},
+			model.Entry{Key: "e", Owners: []string{model.ManualOwner}},
 			(*state.Writes).Entry, (*state.Writes).ForgetEntry, state.View.Entry,
 		},
-		"access key": object[muster.KeyID, muster.AccessKey]{
+		"access key": object[model.KeyID, model.AccessKey]{
 			"k-1", "k-1",
-			muster.AccessKey{ID: "k-1"},
+			model.AccessKey{ID: "k-1"},
 			(*state.Writes).Key, (*state.Writes).ForgetKey, state.View.Key,
 		},
-		"join token": object[muster.TokenID, muster.JoinToken]{
+		"join token": object[model.TokenID, model.JoinToken]{
 			"t-1", "t-1",
-			muster.JoinToken{ID: "t-1"},
+			model.JoinToken{ID: "t-1"},
 			(*state.Writes).Token, (*state.Writes).ForgetToken, state.View.Token,
 		},
 	} {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Lineage distinguishes the history of this database from histories that were lost when a backup was restored. The
@@ -15,8 +15,8 @@ import (
 type Lineage struct {
 	cluster string // short id
 	epoch   string
-	Starts  []*muster.ServerStart // oldest first
-	Former  []*muster.FormerEpoch
+	Starts  []*model.ServerStart // oldest first
+	Former  []*model.FormerEpoch
 }
 
 // Label is a parsed label of an agent.
@@ -35,7 +35,7 @@ const maxEpochsBehind = 100
 // Label returns the epoch that agents get for assignments last changed at a revision. It survives restarts of the
 // server.
 func (l *Lineage) Label(revision int64) string {
-	start := &muster.ServerStart{} // stays empty if the revision is older than the record of server starts
+	start := &model.ServerStart{} // stays empty if the revision is older than the record of server starts
 	for _, s := range slices.Backward(l.Starts) {
 		if s.Revision < revision {
 			start = s
@@ -72,12 +72,12 @@ func ParseLabel(text string) Label {
 
 // Fork returns the server start at which the history of a label departed from the present one, or nil when it is the
 // present one. A start without revision and sequences means that the histories have nothing in common.
-func (l *Lineage) Fork(a Label, head int64) *muster.ServerStart {
+func (l *Lineage) Fork(a Label, head int64) *model.ServerStart {
 	if a.tag == "" || len(l.Starts) == 0 || a.at < l.Starts[0].At {
 		return l.forkOfEpoch(a.epoch)
 	}
 	if a.cluster != l.cluster {
-		return &muster.ServerStart{}
+		return &model.ServerStart{}
 	}
 	for k, s := range l.Starts {
 		switch {
@@ -95,27 +95,27 @@ func (l *Lineage) Fork(a Label, head int64) *muster.ServerStart {
 	return l.Starts[len(l.Starts)-1]
 }
 
-func (l *Lineage) forkOfEpoch(epoch string) *muster.ServerStart {
+func (l *Lineage) forkOfEpoch(epoch string) *model.ServerStart {
 	if epoch == l.epoch {
 		return nil
 	}
 	for _, f := range l.Former {
 		if f.Epoch == epoch {
-			return &muster.ServerStart{Revision: f.Revision, Sequences: f.Sequences}
+			return &model.ServerStart{Revision: f.Revision, Sequences: f.Sequences}
 		}
 	}
-	return &muster.ServerStart{}
+	return &model.ServerStart{}
 }
 
 // Restored returns why a label proves that the database was restored from a backup since its epoch began, and where the
 // lost history departed. It returns "" when the label proves nothing.
-func (l *Lineage) Restored(a Label, head int64) (why string, fork *muster.ServerStart) {
+func (l *Lineage) Restored(a Label, head int64) (why string, fork *model.ServerStart) {
 	if a.tag == "" || a.cluster != l.cluster || len(l.Starts) == 0 {
 		return "", nil
 	}
 	last := l.Starts[len(l.Starts)-1]
 	lives := a.at == last.At && a.tag == last.Tag // the server's memory went back with the database
-	began := slices.IndexFunc(l.Starts, func(s *muster.ServerStart) bool { return s.Epoch == l.epoch })
+	began := slices.IndexFunc(l.Starts, func(s *model.ServerStart) bool { return s.Epoch == l.epoch })
 	fork = l.Fork(a, head)
 	if fork == nil || began < 0 || fork.ID <= l.Starts[began].ID && !lives {
 		return "", nil // nothing was lost, or that epoch began because of it
@@ -126,7 +126,7 @@ func (l *Lineage) Restored(a Label, head int64) (why string, fork *muster.Server
 // HasEpoch reports whether the epoch of a label is the present one or a former one of this database.
 func (l *Lineage) HasEpoch(a Label) bool {
 	return a.epoch == l.epoch ||
-		slices.ContainsFunc(l.Former, func(f *muster.FormerEpoch) bool { return f.Epoch == a.epoch })
+		slices.ContainsFunc(l.Former, func(f *model.FormerEpoch) bool { return f.Epoch == a.epoch })
 }
 
 // EpochsBehind returns how many new epochs this database needs to raise its ids above those of a label's history. It
@@ -139,8 +139,8 @@ func (l *Lineage) EpochsBehind(a Label) int {
 }
 
 // LastRestore returns the server start that followed the last known restore. Without one it returns the newest start.
-func (l *Lineage) LastRestore() *muster.ServerStart {
-	began := slices.IndexFunc(l.Starts, func(s *muster.ServerStart) bool { return s.Epoch == l.epoch })
+func (l *Lineage) LastRestore() *model.ServerStart {
+	began := slices.IndexFunc(l.Starts, func(s *model.ServerStart) bool { return s.Epoch == l.epoch })
 	if began < 0 || len(l.Former) == 0 {
 		return l.Newest()
 	}
@@ -148,7 +148,7 @@ func (l *Lineage) LastRestore() *muster.ServerStart {
 }
 
 // Newest returns the newest server start, or nil when none is recorded.
-func (l *Lineage) Newest() *muster.ServerStart {
+func (l *Lineage) Newest() *model.ServerStart {
 	if len(l.Starts) == 0 {
 		return nil
 	}

@@ -6,11 +6,11 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Load replaces the state in memory. at is the time of its newest change.
-func (c *Committer) Load(s *muster.State, at time.Time) error {
+func (c *Committer) Load(s *model.State, at time.Time) error {
 	db, err := memdb.NewMemDB(schema())
 	if err != nil {
 		return fmt.Errorf("make the state in memory: %w", err)
@@ -36,8 +36,8 @@ func (c *Committer) Load(s *muster.State, at time.Time) error {
 }
 
 // derive fills in what follows from the objects: the free subnets, the sum of the peers and the allocations.
-func (b *Batch) derive(s *muster.State) {
-	uses := map[muster.NodeUID]*Allocation{}
+func (b *Batch) derive(s *model.State) {
+	uses := map[model.NodeUID]*Allocation{}
 	tableGap.put(b, &gap{to: subnets})
 	for _, n := range s.Nodes {
 		b.moveSubnet(nil, n)
@@ -65,7 +65,7 @@ func (b *Batch) derive(s *muster.State) {
 }
 
 // Add appends the object of a change to a state. It leaves out keys and tokens.
-func Add(s *muster.State, c *muster.Change) {
+func Add(s *model.State, c *model.Change) {
 	s.Nodes, s.Instances, s.Services = with(s.Nodes, c.Node), with(s.Instances, c.Instance), with(s.Services, c.Service)
 	s.Conditions, s.Images = with(s.Conditions, c.Condition), with(s.Images, c.Image)
 	s.Entries = with(s.Entries, c.Entry)

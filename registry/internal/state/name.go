@@ -3,11 +3,11 @@ package state
 import (
 	"iter"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // givenName returns the name of an instance, or "" if that is only its id.
-func givenName(i *muster.Instance) string {
+func givenName(i *model.Instance) string {
 	if i.Name == string(i.ID) {
 		return ""
 	}
@@ -15,23 +15,23 @@ func givenName(i *muster.Instance) string {
 }
 
 // InstancesNamed walks the instances of a name in order of their number, except one whose name is its id.
-func (v View) InstancesNamed(name string) iter.Seq[*muster.Instance] {
+func (v View) InstancesNamed(name string) iter.Seq[*model.Instance] {
 	return v.seen(named(v, tableInstance, name, givenName))
 }
 
 // ServicesNamed walks the services of a name in order of their number.
-func (v View) ServicesNamed(name string) iter.Seq[*muster.Service] {
+func (v View) ServicesNamed(name string) iter.Seq[*model.Service] {
 	return Where(named(v, tableService, name, serviceName), v.SeesService)
 }
 
 // KeysNamed walks the access keys of a name in order of their number.
-func (v View) KeysNamed(name string) iter.Seq[*muster.AccessKey] {
+func (v View) KeysNamed(name string) iter.Seq[*model.AccessKey] {
 	return named(v, tableKey, name, keyName)
 }
 
-func serviceName(s *muster.Service) string { return s.Name }
+func serviceName(s *model.Service) string { return s.Name }
 
-func keyName(k *muster.AccessKey) string { return k.Name }
+func keyName(k *model.AccessKey) string { return k.Name }
 
 // named compares the names again, because memdb matches by prefix: an empty text, or one with a zero byte, would find
 // other rows.

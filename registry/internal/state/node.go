@@ -5,33 +5,33 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
-	tableNode table[muster.Node] = "node"
+	tableNode table[model.Node] = "node"
 
 	bySubnet = "subnet"
 	byBirth  = "birth" // hash of the birth token of the node's agent
 )
 
-func nodes() kind[muster.NodeUID, muster.Node] {
-	return kind[muster.NodeUID, muster.Node]{
-		table: tableNode, log: muster.KindNode,
-		key:      func(n *muster.Node) muster.NodeUID { return n.UID },
-		encode:   text[muster.NodeUID],
-		revision: func(n *muster.Node) *int64 { return &n.Revision },
+func nodes() kind[model.NodeUID, model.Node] {
+	return kind[model.NodeUID, model.Node]{
+		table: tableNode, log: model.KindNode,
+		key:      func(n *model.Node) model.NodeUID { return n.UID },
+		encode:   text[model.NodeUID],
+		revision: func(n *model.Node) *int64 { return &n.Revision },
 
-		loaded: func(s *muster.State) []*muster.Node { return s.Nodes },
-		saved:  func(b *muster.Batch) (*[]*muster.Node, *[]muster.NodeUID) { return &b.Nodes, &b.DeletedNodes },
-		logged: func(c *muster.Change) **muster.Node { return &c.Node },
+		loaded: func(s *model.State) []*model.Node { return s.Nodes },
+		saved:  func(b *model.Batch) (*[]*model.Node, *[]model.NodeUID) { return &b.Nodes, &b.DeletedNodes },
+		logged: func(c *model.Change) **model.Node { return &c.Node },
 
 		indexes:   nodeIndexes,
-		name:      func(n *muster.Node) string { return string(n.ID) },
-		status:    func(n *muster.Node) (string, string) { return string(n.Status), n.StatusReason },
-		mayBecome: mayBecome[muster.NodeStatus],
-		facets: func(n *muster.Node) *muster.Facets {
-			return &muster.Facets{Labels: n.Labels, Role: n.Role, Schedulable: n.Schedulable}
+		name:      func(n *model.Node) string { return string(n.ID) },
+		status:    func(n *model.Node) (string, string) { return string(n.Status), n.StatusReason },
+		mayBecome: mayBecome[model.NodeStatus],
+		facets: func(n *model.Node) *model.Facets {
+			return &model.Facets{Labels: n.Labels, Role: n.Role, Schedulable: n.Schedulable}
 		},
 		changed: (*Batch).nodeChanged,
 	}
@@ -39,14 +39,14 @@ func nodes() kind[muster.NodeUID, muster.Node] {
 
 func nodeIndexes() []*memdb.IndexSchema {
 	return []*memdb.IndexSchema{
-		index(byName, func(n *muster.Node) muster.NodeID { return n.ID }, text),
-		index(bySubnet, func(n *muster.Node) string { return n.Subnet }, text),
-		index(byBirth, func(n *muster.Node) string { return n.BirthHash }, optional),
+		index(byName, func(n *model.Node) model.NodeID { return n.ID }, text),
+		index(bySubnet, func(n *model.Node) string { return n.Subnet }, text),
+		index(byBirth, func(n *model.Node) string { return n.BirthHash }, optional),
 	}
 }
 
 // nodeChanged updates the peers, the free subnets and the node's allocation.
-func (b *Batch) nodeChanged(c change[muster.Node]) {
+func (b *Batch) nodeChanged(c change[model.Node]) {
 	b.movePeer(c.before, c.after)
 	b.moveSubnet(c.before, c.after)
 	n := c.after
@@ -69,38 +69,38 @@ func (b *Batch) nodeChanged(c change[muster.Node]) {
 }
 
 // Node writes a node. The caller passes a copy and does not change it afterwards.
-func (w *Writes) Node(n *muster.Node, reason string) { w.add(nodes().write(n, reason)) }
+func (w *Writes) Node(n *model.Node, reason string) { w.add(nodes().write(n, reason)) }
 
 // AssignNode writes a node and raises its desired revision.
-func (w *Writes) AssignNode(n *muster.Node, reason string) { w.add(nodes().assign(n, reason)) }
+func (w *Writes) AssignNode(n *model.Node, reason string) { w.add(nodes().assign(n, reason)) }
 
 // ForgetNode deletes a pruned or removed node to which nothing refers.
-func (w *Writes) ForgetNode(n *muster.Node, reason string) { w.add(nodes().remove(n, reason)) }
+func (w *Writes) ForgetNode(n *model.Node, reason string) { w.add(nodes().remove(n, reason)) }
 
 // NodeByUID returns the node, pruned and removed ones included, or nil.
-func (v View) NodeByUID(uid muster.NodeUID) *muster.Node { return tableNode.get(v, byID, uid) }
+func (v View) NodeByUID(uid model.NodeUID) *model.Node { return tableNode.get(v, byID, uid) }
 
 // NodeByBirth returns the node whose agent registered with the birth token of that hash, or nil.
-func (v View) NodeByBirth(hash string) *muster.Node { return tableNode.get(v, byBirth, hash) }
+func (v View) NodeByBirth(hash string) *model.Node { return tableNode.get(v, byBirth, hash) }
 
 // LiveNode returns the node with that id or uid. It returns nil when there is none or when it was pruned or removed.
-func (v View) LiveNode(id string) *muster.Node {
-	for n := range v.NodesNamed(muster.NodeID(id)) {
+func (v View) LiveNode(id string) *model.Node {
+	for n := range v.NodesNamed(model.NodeID(id)) {
 		if n.Live() && v.Scope.SeesNode(n) {
 			return n
 		}
 	}
-	if n := v.NodeByUID(muster.NodeUID(id)); n != nil && n.Live() && v.Scope.SeesNode(n) {
+	if n := v.NodeByUID(model.NodeUID(id)); n != nil && n.Live() && v.Scope.SeesNode(n) {
 		return n
 	}
 	return nil
 }
 
 // Nodes walks all nodes in order of their id, pruned and removed ones included.
-func (v View) Nodes() iter.Seq[*muster.Node] { return tableNode.all(v, byName) }
+func (v View) Nodes() iter.Seq[*model.Node] { return tableNode.all(v, byName) }
 
 // NodesFrom walks the nodes from an id on. An empty id means all nodes.
-func (v View) NodesFrom(id muster.NodeID) iter.Seq[*muster.Node] {
+func (v View) NodesFrom(id model.NodeID) iter.Seq[*model.Node] {
 	if id == "" {
 		return v.Nodes()
 	}
@@ -108,21 +108,21 @@ func (v View) NodesFrom(id muster.NodeID) iter.Seq[*muster.Node] {
 }
 
 // NodesNamed walks the nodes of that id: at most one is live, the others were pruned or removed.
-func (v View) NodesNamed(id muster.NodeID) iter.Seq[*muster.Node] {
+func (v View) NodesNamed(id model.NodeID) iter.Seq[*model.Node] {
 	return tableNode.all(v, byName, id)
 }
 
 // NodesInSubnet walks the nodes with that subnet, pruned and removed ones included.
-func (v View) NodesInSubnet(subnet string) iter.Seq[*muster.Node] {
+func (v View) NodesInSubnet(subnet string) iter.Seq[*model.Node] {
 	return tableNode.all(v, bySubnet, subnet)
 }
 
 // LiveNodes walks the nodes that are in the registry, in order of their id.
-func (v View) LiveNodes() iter.Seq[*muster.Node] {
-	return Where(v.Nodes(), func(n *muster.Node) bool { return n.Live() && v.Scope.SeesNode(n) })
+func (v View) LiveNodes() iter.Seq[*model.Node] {
+	return Where(v.Nodes(), func(n *model.Node) bool { return n.Live() && v.Scope.SeesNode(n) })
 }
 
 // WalkNodes walks the live nodes that keep selects.
-func (v View) WalkNodes(keep func(*muster.Node) bool) Walk {
-	return nodes().walk(v, byName, func(n *muster.Node) bool { return n.Live() && v.Scope.SeesNode(n) && keep(n) })
+func (v View) WalkNodes(keep func(*model.Node) bool) Walk {
+	return nodes().walk(v, byName, func(n *model.Node) bool { return n.Live() && v.Scope.SeesNode(n) && keep(n) })
 }

@@ -5,12 +5,12 @@ import (
 	"encoding/binary"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // peerSum returns the node's part of Meta.Peers, a hash of the fields that other nodes route by. It is 0 for a node
 // that is not in the registry.
-func peerSum(n *muster.Node) uint64 {
+func peerSum(n *model.Node) uint64 {
 	if n == nil || !n.Live() {
 		return 0
 	}
@@ -18,10 +18,10 @@ func peerSum(n *muster.Node) uint64 {
 }
 
 // PeerChange is a change of what other nodes route by. Before or After is nil when the node was or is no peer.
-type PeerChange struct{ Before, After *muster.Node }
+type PeerChange struct{ Before, After *model.Node }
 
 // movePeer records that a node was written, or deleted (after is nil).
-func (b *Batch) movePeer(before, after *muster.Node) {
+func (b *Batch) movePeer(before, after *model.Node) {
 	if before != nil && !before.Live() {
 		before = nil
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // PortRange is the range from which node ports are assigned to services that ask for no certain one.
@@ -14,7 +14,7 @@ type PortRange struct {
 }
 
 // Rests reports whether a removed service had an assigned port to which clients may still send.
-func (p PortRange) Rests(s *muster.Service, now time.Time) bool {
+func (p PortRange) Rests(s *model.Service, now time.Time) bool {
 	return s.Publish != nil && s.Publish.Port != 0 && !s.FixedPort &&
 		s.RemovedAt != nil && now.Sub(*s.RemovedAt) < p.Rest
 }
@@ -29,7 +29,7 @@ func NoPort(p PortRange) string {
 }
 
 // published calls yield with each service that has a port of the node, or had one until its removal.
-func (v View) published(node muster.NodeUID, protocol muster.PortProtocol, yield func(*muster.Service)) {
+func (v View) published(node model.NodeUID, protocol model.PortProtocol, yield func(*model.Service)) {
 	for i := range tableInstance.all(v, byNode, node) {
 		for _, s := range v.ServicesOf(i.ID) {
 			if s.Publish != nil && s.Publish.Protocol == protocol && s.Publish.Port != 0 {
@@ -41,17 +41,17 @@ func (v View) published(node muster.NodeUID, protocol muster.PortProtocol, yield
 
 // FreePort returns the lowest port of the node in the range that is free and does not rest, or 0. After a restore
 // from a backup it returns the highest, because services that the backup lacks probably have the lowest.
-func (v View) FreePort(node muster.NodeUID, protocol muster.PortProtocol, of PortRange, now time.Time) int {
+func (v View) FreePort(node model.NodeUID, protocol model.PortProtocol, of PortRange, now time.Time) int {
 	taken := map[int]bool{}
-	v.published(node, protocol, func(s *muster.Service) {
+	v.published(node, protocol, func(s *model.Service) {
 		if !s.Gone() || of.Rests(s, now) {
 			taken[s.Publish.Port] = true
 		}
 	})
-	restored := v.Condition(muster.Restored)
+	restored := v.Condition(model.Restored)
 	for k := range of.To - of.From + 1 {
 		port := of.From + k
-		if restored != nil && restored.Status == muster.Holds {
+		if restored != nil && restored.Status == model.Holds {
 			port = of.To - k
 		}
 		if !taken[port] {
@@ -62,8 +62,8 @@ func (v View) FreePort(node muster.NodeUID, protocol muster.PortProtocol, of Por
 }
 
 // PortHolder returns the service that has the node port, or nil.
-func (v View) PortHolder(node muster.NodeUID, p muster.Published) (found *muster.Service) {
-	v.published(node, p.Protocol, func(s *muster.Service) {
+func (v View) PortHolder(node model.NodeUID, p model.Published) (found *model.Service) {
+	v.published(node, p.Protocol, func(s *model.Service) {
 		if !s.Gone() && s.Publish.Port == p.Port {
 			found = s
 		}
@@ -72,14 +72,14 @@ func (v View) PortHolder(node muster.NodeUID, p muster.Published) (found *muster
 }
 
 // SharePort reports whether two services may have the same node port.
-func SharePort(a, b *muster.Service) bool {
+func SharePort(a, b *model.Service) bool {
 	return a.SharedPort() != "" && a.SharedPort() == b.SharedPort()
 }
 
 // PortTaken returns a placement constraint for an instance with these services. The constraint returns why a node is
 // unsuitable: another service has a port that one of these asks for. PortTaken returns nil when none asks for a port.
-func (v View) PortTaken(services []*muster.Service) func(*muster.Node) string {
-	var wanted []*muster.Service
+func (v View) PortTaken(services []*model.Service) func(*model.Node) string {
+	var wanted []*model.Service
 	for _, s := range services {
 		if s != nil && s.Publish != nil && s.Publish.Port != 0 {
 			wanted = append(wanted, s)
@@ -88,7 +88,7 @@ func (v View) PortTaken(services []*muster.Service) func(*muster.Node) string {
 	if len(wanted) == 0 {
 		return nil
 	}
-	return func(n *muster.Node) string {
+	return func(n *model.Node) string {
 		for _, s := range wanted {
 			if other := v.PortHolder(n.UID, *s.Publish); other != nil && !SharePort(s, other) {
 				return fmt.Sprintf("its port %d is that of the service %s", s.Publish.Port, other.ID)
@@ -99,7 +99,7 @@ func (v View) PortTaken(services []*muster.Service) func(*muster.Node) string {
 }
 
 // PortsOf returns the node ports that the services of an instance have or ask for.
-func (v View) PortsOf(id muster.InstanceID) (ports []muster.Published) {
+func (v View) PortsOf(id model.InstanceID) (ports []model.Published) {
 	for _, s := range v.ServicesOf(id) {
 		if s.Publish != nil && s.Publish.Port != 0 {
 			ports = append(ports, *s.Publish)

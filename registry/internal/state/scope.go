@@ -4,23 +4,23 @@ import (
 	"context"
 	"iter"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Scope limits a View to the part of the cluster that a caller's key is valid for. Objects outside of it do not exist
 // for the caller: they are neither listed nor found, and no event mentions them.
 type Scope struct {
-	Key   muster.KeyScope
+	Key   model.KeyScope
 	blind bool // the caller may read nothing
 }
 
 // ScopeOf returns the scope of the context's principal. A REGISTRAR may read nothing, not even in the results of its
 // own mutations.
 func ScopeOf(ctx context.Context) Scope {
-	switch p := muster.PrincipalOf(ctx); p.Role {
-	case muster.Admin:
+	switch p := model.PrincipalOf(ctx); p.Role {
+	case model.Admin:
 		return Scope{}
-	case muster.Registrar:
+	case model.Registrar:
 		return Scope{blind: true}
 	default:
 		return Scope{Key: p.Scope}
@@ -31,13 +31,13 @@ func ScopeOf(ctx context.Context) Scope {
 func (s Scope) All() bool { return !s.blind && len(s.Key.Nodes) == 0 }
 
 // SeesNode reports whether the node is in the scope.
-func (s Scope) SeesNode(n *muster.Node) bool {
+func (s Scope) SeesNode(n *model.Node) bool {
 	return s.All() || !s.blind && n != nil && s.Key.HasNode(n.ID)
 }
 
 // SeesInstance reports whether the instance is in the scope. An instance without a node is, when the node that it is
 // pinned to is.
-func (s Scope) SeesInstance(v View, i *muster.Instance) bool {
+func (s Scope) SeesInstance(v View, i *model.Instance) bool {
 	if s.All() {
 		return true
 	}
@@ -53,7 +53,7 @@ func (s Scope) SeesInstance(v View, i *muster.Instance) bool {
 
 // SeesChange reports whether the changed object is in the scope. Internal changes are in no scope. A key with a
 // scope sees only the kinds that are listed here.
-func (s Scope) SeesChange(v View, c *muster.Change) bool {
+func (s Scope) SeesChange(v View, c *model.Change) bool {
 	switch {
 	case c.Internal(), s.blind:
 		return false
@@ -61,22 +61,22 @@ func (s Scope) SeesChange(v View, c *muster.Change) bool {
 		return true
 	}
 	switch c.Kind {
-	case muster.KindNode:
+	case model.KindNode:
 		return s.SeesNode(c.Node)
-	case muster.KindInstance:
+	case model.KindInstance:
 		return s.SeesInstance(v, c.Instance)
-	case muster.KindService:
+	case model.KindService:
 		return c.Service != nil && s.SeesInstance(v, v.AnyInstance(c.Service.InstanceID))
-	case muster.KindCluster, muster.KindImage, muster.KindRegistration:
+	case model.KindCluster, model.KindImage, model.KindRegistration:
 		return true
 	}
 	return false
 }
 
 // seen drops the instances outside of the scope.
-func (v View) seen(all iter.Seq[*muster.Instance]) iter.Seq[*muster.Instance] {
+func (v View) seen(all iter.Seq[*model.Instance]) iter.Seq[*model.Instance] {
 	if v.Scope.All() {
 		return all
 	}
-	return Where(all, func(i *muster.Instance) bool { return v.Scope.SeesInstance(v, i) })
+	return Where(all, func(i *model.Instance) bool { return v.Scope.SeesInstance(v, i) })
 }

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
@@ -16,16 +16,16 @@ func TestSeesChange_DeniesByDefault(t *testing.T) {
 	if err != nil || len(declared) < 12 {
 		t.Fatalf("%d kinds are declared: %v", len(declared), err)
 	}
-	kinds := []muster.ChangeKind{"ADDED_LATER"}
+	kinds := []model.ChangeKind{"ADDED_LATER"}
 	for _, match := range declared {
-		kinds = append(kinds, muster.ChangeKind(match[1]))
+		kinds = append(kinds, model.ChangeKind(match[1]))
 	}
-	limited := state.Scope{Key: muster.KeyScope{Nodes: []string{"lab-*"}}}
-	registrar := state.ScopeOf(muster.WithPrincipal(t.Context(), muster.Principal{Role: muster.Registrar}))
+	limited := state.Scope{Key: model.KeyScope{Nodes: []string{"lab-*"}}}
+	registrar := state.ScopeOf(model.WithPrincipal(t.Context(), model.Principal{Role: model.Registrar}))
 	for _, kind := range kinds {
-		sees := func(s state.Scope) bool { return s.SeesChange(state.View{}, &muster.Change{Kind: kind}) }
-		public := kind == muster.KindCluster || kind == muster.KindImage || kind == muster.KindRegistration
-		secret := kind == muster.KindKey || kind == muster.KindToken
+		sees := func(s state.Scope) bool { return s.SeesChange(state.View{}, &model.Change{Kind: kind}) }
+		public := kind == model.KindCluster || kind == model.KindImage || kind == model.KindRegistration
+		secret := kind == model.KindKey || kind == model.KindToken
 		if sees(limited) != public || sees(state.Scope{}) == secret || sees(registrar) {
 			t.Errorf("%s is seen with a scope: %t, without: %t, by a registrar: %t",
 				kind, sees(limited), sees(state.Scope{}), sees(registrar))

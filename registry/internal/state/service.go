@@ -6,46 +6,46 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
-	tableService table[muster.Service] = "service"
+	tableService table[model.Service] = "service"
 
 	byInstance = "instance"
 )
 
-func services() kind[muster.ServiceID, muster.Service] {
-	return kind[muster.ServiceID, muster.Service]{
-		table: tableService, log: muster.KindService,
-		key:      func(s *muster.Service) muster.ServiceID { return s.ID },
-		encode:   sequenced[muster.ServiceID],
-		revision: func(s *muster.Service) *int64 { return &s.Revision },
+func services() kind[model.ServiceID, model.Service] {
+	return kind[model.ServiceID, model.Service]{
+		table: tableService, log: model.KindService,
+		key:      func(s *model.Service) model.ServiceID { return s.ID },
+		encode:   sequenced[model.ServiceID],
+		revision: func(s *model.Service) *int64 { return &s.Revision },
 
-		loaded: func(s *muster.State) []*muster.Service { return s.Services },
-		saved: func(b *muster.Batch) (*[]*muster.Service, *[]muster.ServiceID) {
+		loaded: func(s *model.State) []*model.Service { return s.Services },
+		saved: func(b *model.Batch) (*[]*model.Service, *[]model.ServiceID) {
 			return &b.Services, &b.DeletedServices
 		},
-		logged: func(c *muster.Change) **muster.Service { return &c.Service },
+		logged: func(c *model.Change) **model.Service { return &c.Service },
 
 		indexes: func() []*memdb.IndexSchema {
 			return []*memdb.IndexSchema{
-				index(byInstance, func(s *muster.Service) muster.InstanceID { return s.InstanceID }, InstanceNumber),
+				index(byInstance, func(s *model.Service) model.InstanceID { return s.InstanceID }, InstanceNumber),
 				index(byName, serviceName, text),
 				index(byUpload, uploadOf, optional),
 				index(byApp, appOf, optional),
 			}
 		},
-		sequence:  muster.ServiceSequence,
-		status:    func(s *muster.Service) (string, string) { return string(s.Status), s.StatusReason },
-		mayBecome: mayBecome[muster.ServiceStatus],
-		facets:    func(s *muster.Service) *muster.Facets { return &muster.Facets{Health: s.Health} },
+		sequence:  model.ServiceSequence,
+		status:    func(s *model.Service) (string, string) { return string(s.Status), s.StatusReason },
+		mayBecome: mayBecome[model.ServiceStatus],
+		facets:    func(s *model.Service) *model.Facets { return &model.Facets{Health: s.Health} },
 		changed:   (*Batch).serviceChanged,
 	}
 }
 
 // serviceChanged raises the desired revision of the service's node when its agent has to apply the change.
-func (b *Batch) serviceChanged(c change[muster.Service]) {
+func (b *Batch) serviceChanged(c change[model.Service]) {
 	if c.before != nil && c.after != nil { // a mutation's second write was copied before its first one was applied
 		c.after.DesiredRevision = max(c.after.DesiredRevision, c.before.DesiredRevision)
 	}
@@ -65,16 +65,16 @@ func (b *Batch) serviceChanged(c change[muster.Service]) {
 }
 
 // Service writes a service. The caller passes a copy and does not change it afterwards.
-func (w *Writes) Service(s *muster.Service, reason string) { w.add(services().write(s, reason)) }
+func (w *Writes) Service(s *model.Service, reason string) { w.add(services().write(s, reason)) }
 
 // AssignService writes a service and raises the desired revision of its node.
-func (w *Writes) AssignService(s *muster.Service, reason string) { w.add(services().assign(s, reason)) }
+func (w *Writes) AssignService(s *model.Service, reason string) { w.add(services().assign(s, reason)) }
 
 // ForgetService deletes a service.
-func (w *Writes) ForgetService(s *muster.Service, reason string) { w.add(services().remove(s, reason)) }
+func (w *Writes) ForgetService(s *model.Service, reason string) { w.add(services().remove(s, reason)) }
 
 // Service returns the service, or nil.
-func (v View) Service(id muster.ServiceID) *muster.Service {
+func (v View) Service(id model.ServiceID) *model.Service {
 	s := tableService.get(v, byID, id)
 	if s == nil || !v.SeesService(s) {
 		return nil
@@ -83,7 +83,7 @@ func (v View) Service(id muster.ServiceID) *muster.Service {
 }
 
 // Services walks all services in order of their number.
-func (v View) Services() iter.Seq[*muster.Service] {
+func (v View) Services() iter.Seq[*model.Service] {
 	all := tableService.all(v, byID)
 	if v.Scope.All() {
 		return all
@@ -92,22 +92,22 @@ func (v View) Services() iter.Seq[*muster.Service] {
 }
 
 // SeesService reports whether the service is in the scope.
-func (v View) SeesService(s *muster.Service) bool {
+func (v View) SeesService(s *model.Service) bool {
 	return v.Scope.All() || v.Scope.SeesInstance(v, v.AnyInstance(s.InstanceID))
 }
 
 // ServicesOf returns an instance's services in order of their number.
-func (v View) ServicesOf(id muster.InstanceID) []*muster.Service {
+func (v View) ServicesOf(id model.InstanceID) []*model.Service {
 	return slices.Collect(tableService.all(v, byInstance, id))
 }
 
 // WalkServices walks the services that keep selects.
-func (v View) WalkServices(keep func(*muster.Service) bool) Walk {
-	return services().walk(v, byID, func(s *muster.Service) bool { return v.SeesService(s) && keep(s) })
+func (v View) WalkServices(keep func(*model.Service) bool) Walk {
+	return services().walk(v, byID, func(s *model.Service) bool { return v.SeesService(s) && keep(s) })
 }
 
 // follow updates the services of an instance whose status or node changed, and deletes those of a deleted one.
-func (b *Batch) follow(c change[muster.Instance]) {
+func (b *Batch) follow(c change[model.Instance]) {
 	before, after := c.before, c.after
 	if before == nil || after != nil && before.Status == after.Status && before.NodeUID == after.NodeUID {
 		return
@@ -119,7 +119,7 @@ func (b *Batch) follow(c change[muster.Instance]) {
 		}
 		next := s.Clone()
 		reason := followed(next, after)
-		begins := after.NodeUID != "" && (before.NodeUID == "" || after.Status == muster.Provisioning)
+		begins := after.NodeUID != "" && (before.NodeUID == "" || after.Status == model.Provisioning)
 		if begins && waitsForPort(next) {
 			b.publish(next, after.NodeUID)
 			reason = "its instance was placed"
@@ -127,7 +127,7 @@ func (b *Batch) follow(c change[muster.Instance]) {
 		if reason == "" {
 			continue
 		}
-		if next.Status == muster.ServiceRemoved {
+		if next.Status == model.ServiceRemoved {
 			next.RemovedAt = new(b.meta.at)
 		}
 		// No desired revision: the instance that is placed or starts has moved it already.
@@ -137,68 +137,68 @@ func (b *Batch) follow(c change[muster.Instance]) {
 
 // followed sets the status of a service to the one that follows from its instance. It returns the reason for the
 // transition, or "" when the status stays.
-func followed(s *muster.Service, i *muster.Instance) string {
+func followed(s *model.Service, i *model.Instance) string {
 	before := s.Status
-	running := s.Desired == muster.WantRunning
+	running := s.Desired == model.WantRunning
 	switch {
-	case s.Status == muster.ServiceRemoved:
-	case i.Status == muster.Terminated:
-		s.Status = muster.ServiceRemoved
-	case s.Status == muster.ServiceRemoving, s.Status == muster.ServiceUnknown:
-	case i.Status == muster.Lost:
-		s.Status = muster.ServiceLost
-	case i.Status == muster.Running && running && (s.Status == muster.ServicePending || s.Status == muster.ServiceLost):
-		s.Status = muster.ServiceDeploying
-	case i.Status != muster.Running && running && i.Status != muster.Unknown:
-		s.Status = muster.ServicePending
-	case i.Status != muster.Running && !running:
-		s.Status = muster.ServiceStopped
+	case s.Status == model.ServiceRemoved:
+	case i.Status == model.Terminated:
+		s.Status = model.ServiceRemoved
+	case s.Status == model.ServiceRemoving, s.Status == model.ServiceUnknown:
+	case i.Status == model.Lost:
+		s.Status = model.ServiceLost
+	case i.Status == model.Running && running && (s.Status == model.ServicePending || s.Status == model.ServiceLost):
+		s.Status = model.ServiceDeploying
+	case i.Status != model.Running && running && i.Status != model.Unknown:
+		s.Status = model.ServicePending
+	case i.Status != model.Running && !running:
+		s.Status = model.ServiceStopped
 	}
 	if s.Status == before {
 		return ""
 	}
 	s.StatusReason = "its instance is " + string(i.Status)
-	if s.Status == muster.ServiceDeploying {
+	if s.Status == model.ServiceDeploying {
 		s.StatusReason = ""
 	} else {
-		s.PID, s.CheckResults = nil, []muster.CheckResult{}
+		s.PID, s.CheckResults = nil, []model.CheckResult{}
 	}
 	s.Health, s.HealthReason = HealthOf(s), s.StatusReason
 	return "its instance is " + string(i.Status)
 }
 
 // HealthOf derives the health of a service from its status alone.
-func HealthOf(s *muster.Service) muster.ServiceHealth {
+func HealthOf(s *model.Service) model.ServiceHealth {
 	switch s.Status {
-	case muster.ServiceFailed, muster.ServiceLost, muster.ServiceRestarting:
-		return muster.HealthBad
-	case muster.ServiceRunning:
+	case model.ServiceFailed, model.ServiceLost, model.ServiceRestarting:
+		return model.HealthBad
+	case model.ServiceRunning:
 		return s.Health
-	case muster.ServicePending:
+	case model.ServicePending:
 		if s.StartedAt != nil {
-			return muster.HealthBad // it has run, and is meant to
+			return model.HealthBad // it has run, and is meant to
 		}
-	case muster.ServiceStopped:
-		if s.Desired == muster.WantRunning {
-			return muster.HealthBad
+	case model.ServiceStopped:
+		if s.Desired == model.WantRunning {
+			return model.HealthBad
 		}
 	}
-	return muster.HealthUnknown
+	return model.HealthUnknown
 }
 
 // waitsForPort reports whether a service needs a node port and has none. An UNKNOWN service gets one when it is
 // adopted.
-func waitsForPort(s *muster.Service) bool {
-	return s.Publish != nil && s.Publish.Port == 0 && !s.Gone() && s.Status != muster.ServiceUnknown
+func waitsForPort(s *model.Service) bool {
+	return s.Publish != nil && s.Publish.Port == 0 && !s.Gone() && s.Status != model.ServiceUnknown
 }
 
 // publish assigns a free node port to a service. When there is none, the service becomes FAILED.
-func (b *Batch) publish(s *muster.Service, node muster.NodeUID) {
+func (b *Batch) publish(s *model.Service, node model.NodeUID) {
 	p := *s.Publish
 	p.Port = b.View.FreePort(node, p.Protocol, b.ports, b.meta.at)
 	s.Publish = &p
 	if p.Port == 0 {
-		s.Status, s.StatusReason = muster.ServiceFailed, NoPort(b.ports)
-		s.Health = muster.HealthBad
+		s.Status, s.StatusReason = model.ServiceFailed, NoPort(b.ports)
+		s.Health = model.HealthBad
 	}
 }

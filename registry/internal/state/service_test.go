@@ -3,25 +3,25 @@ package state_test
 import (
 	"testing"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
 // TestBatch_NodePortsOfStartedInstances starts an instance with two services that have no node port yet. The UNKNOWN one
 // stays without a port: it gets one when it is adopted.
 func TestBatch_NodePortsOfStartedInstances(t *testing.T) {
-	waits := &muster.Service{ID: "svc-1", InstanceID: "i-1", Status: muster.ServicePending, Desired: muster.WantRunning}
-	found := &muster.Service{ID: "svc-2", InstanceID: "i-1", Status: muster.ServiceUnknown, Desired: muster.WantRunning}
-	waits.Publish, found.Publish = &muster.Published{Protocol: muster.TCP}, &muster.Published{Protocol: muster.TCP}
-	c := committer(t, &memory{}, &muster.State{
-		ClusterUID: "c", Nodes: []*muster.Node{{UID: "n-1", ID: "a"}},
-		Instances: []*muster.Instance{{ID: "i-1", NodeUID: "n-1", Status: muster.Failed}},
-		Services:  []*muster.Service{waits, found},
+	waits := &model.Service{ID: "svc-1", InstanceID: "i-1", Status: model.ServicePending, Desired: model.WantRunning}
+	found := &model.Service{ID: "svc-2", InstanceID: "i-1", Status: model.ServiceUnknown, Desired: model.WantRunning}
+	waits.Publish, found.Publish = &model.Published{Protocol: model.TCP}, &model.Published{Protocol: model.TCP}
+	c := committer(t, &memory{}, &model.State{
+		ClusterUID: "c", Nodes: []*model.Node{{UID: "n-1", ID: "a"}},
+		Instances: []*model.Instance{{ID: "i-1", NodeUID: "n-1", Status: model.Failed}},
+		Services:  []*model.Service{waits, found},
 	})
 	c.Ports = state.PortRange{From: 30000, To: 30001}
-	err := c.CommitNow(t.Context(), muster.Actor{}, func(v state.View, w *state.Writes) error {
+	err := c.CommitNow(t.Context(), model.Actor{}, func(v state.View, w *state.Writes) error {
 		i := v.Instance("i-1").Clone()
-		i.Status = muster.Provisioning
+		i.Status = model.Provisioning
 		w.Instance(i, "")
 		return nil
 	})

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"net/netip"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // gap is a range of /24 networks that no node has. Networks are numbered by the first three bytes of their address.
@@ -56,7 +56,7 @@ func (v View) gapFrom(number uint32) *gap {
 }
 
 // moveSubnet updates the gaps after the row of a node was written or deleted (after is nil).
-func (b *Batch) moveSubnet(before, after *muster.Node) {
+func (b *Batch) moveSubnet(before, after *model.Node) {
 	switch {
 	case before == nil && after == nil, before != nil && after != nil && before.Subnet == after.Subnet:
 		return

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // table is the name of a table in memory whose rows have the type *T.
@@ -133,7 +133,7 @@ func sequenced[S ~string](id S) []byte {
 }
 
 // InstanceNumber encodes the id of an instance: instances are ordered by the number in their id.
-func InstanceNumber(id muster.InstanceID) []byte {
+func InstanceNumber(id model.InstanceID) []byte {
 	n, ok := id.Number()
 	if !ok {
 		return text(id)

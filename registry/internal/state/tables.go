@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // kinds lists the kinds of objects in the state.
@@ -19,15 +19,15 @@ func kinds() []anyKind {
 // anyKind is a kind whose types do not matter.
 type anyKind interface {
 	schema() *memdb.TableSchema
-	load(*Batch, *muster.State)
+	load(*Batch, *model.State)
 }
 
 // The tables whose rows are not objects, because their changes are not in the change log.
 const (
-	tableMeta    table[Meta]           = "meta"
-	tableRequest table[muster.Request] = "request"
-	tableUse     table[Allocation]     = "use"
-	tableGap     table[gap]            = "gap"
+	tableMeta    table[Meta]          = "meta"
+	tableRequest table[model.Request] = "request"
+	tableUse     table[Allocation]    = "use"
+	tableGap     table[gap]           = "gap"
 )
 
 func schema() *memdb.DBSchema {
@@ -36,7 +36,7 @@ func schema() *memdb.DBSchema {
 		tableMeta.schema(primary(func(*Meta) string { return "" }, text)),
 		tableRequest.schema(primary(idOfRequest, requestID.encode)),
 		tableUse.schema(
-			primary(func(u *Allocation) muster.NodeUID { return u.uid }, text),
+			primary(func(u *Allocation) model.NodeUID { return u.uid }, text),
 			index(byFree, func(u *Allocation) []byte { return u.rank }, slices.Clip), // memdb appends to it
 		),
 		tableGap.schema(primary(func(g *gap) uint32 { return g.from }, gapKey)),

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Meta is the only row of its table. It holds the revision of a snapshot and data that belongs to no object.
@@ -18,7 +18,7 @@ type Meta struct {
 	Epoch      string
 	Lineage    *Lineage
 	term       int64
-	Head       muster.Position
+	Head       model.Position
 	at         time.Time // time of the newest change; never decreases
 	Sequences  map[string]int64
 	Peers      uint64 // sum of peerSum over the live nodes
@@ -67,7 +67,7 @@ func (v View) Meta() *Meta {
 }
 
 // Head returns the revision of the view.
-func (v View) Head() muster.Position { return v.Meta().Head }
+func (v View) Head() model.Position { return v.Meta().Head }
 
 // Where returns the elements that keep selects.
 func Where[T any](all iter.Seq[T], keep func(T) bool) iter.Seq[T] {

@@ -1,19 +1,19 @@
 package state
 
-import "github.com/muster-cloud/muster"
+import "github.com/muster-cloud/muster/model"
 
 // Walk returns the objects of a snapshot one by one, as changes, and false after the last. A caller may stop at any
 // time: a Walk holds no resources.
-type Walk func() (*muster.Change, bool)
+type Walk func() (*model.Change, bool)
 
 // walk walks the objects that keep selects, in the order of an index.
 func (k kind[K, T]) walk(v View, index string, keep func(*T) bool) Walk {
 	it, at := v.iterator(string(k.table), index), v.Meta().at
-	return func() (*muster.Change, bool) {
+	return func() (*model.Change, bool) {
 		for row := it.Next(); row != nil; row = it.Next() {
 			if object := row.(*T); keep(object) {
 				status, reason := k.status(object)
-				c := &muster.Change{
+				c := &model.Change{
 					Revision: *k.revision(object), At: at, Kind: k.log, ObjectID: k.idOf(object),
 					Reason: reason, PreviousStatus: status, Status: status,
 				}

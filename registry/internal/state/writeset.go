@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 )
 
 // Writes collects the changes of a mutation. The committer checks and applies them together after the mutation has
@@ -13,7 +13,7 @@ type Writes struct{ steps []step }
 
 // step is one change.
 type step interface {
-	apply(b *Batch, actor muster.Actor)
+	apply(b *Batch, actor model.Actor)
 }
 
 // objectStep is a step that changes an object: an edit whose types do not matter.
@@ -21,13 +21,13 @@ type objectStep interface {
 	step
 	check(v View, statuses map[string]string) error
 	target() string
-	save(rows *muster.Batch)
+	save(rows *model.Batch)
 }
 
 // stepFunc is a step that changes no object.
 type stepFunc func(*Batch)
 
-func (f stepFunc) apply(b *Batch, _ muster.Actor) { f(b) }
+func (f stepFunc) apply(b *Batch, _ model.Actor) { f(b) }
 
 func (w *Writes) add(s step) { w.steps = append(w.steps, s) }
 
@@ -40,11 +40,11 @@ func (w *Writes) Then(m Mutation) { w.add(nested(m)) }
 
 type nested Mutation
 
-func (m nested) apply(b *Batch, actor muster.Actor) { _ = b.Run(actor, Mutation(m)) }
+func (m nested) apply(b *Batch, actor model.Actor) { _ = b.Run(actor, Mutation(m)) }
 
 // ReportMark identifies the newest report of a node that was applied.
 type ReportMark struct {
-	UID                   muster.NodeUID
+	UID                   model.NodeUID
 	Incarnation, Sequence int64
 }
 
@@ -60,7 +60,7 @@ func (w *Writes) Reported(m ReportMark) {
 }
 
 // Audit appends an entry to the audit.
-func (w *Writes) Audit(e *muster.AuditEntry) {
+func (w *Writes) Audit(e *model.AuditEntry) {
 	w.add(stepFunc(func(b *Batch) { b.audit = append(b.audit, e) }))
 }
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/muster-cloud/muster"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -98,10 +98,10 @@ func (s *site) as(key string) *client.Client {
 }
 
 // register announces a node, as its agent would.
-func (s *site) register(key string, id muster.NodeID) {
+func (s *site) register(key string, id model.NodeID) {
 	s.t.Helper()
-	_, err := s.as(key).RegisterNode(s.t.Context(), muster.RegisterNodeInput{
-		ID: id, Hostname: string(id), Addr: "127.0.0.1", Port: 8080, Role: muster.Compute,
+	_, err := s.as(key).RegisterNode(s.t.Context(), model.RegisterNodeInput{
+		ID: id, Hostname: string(id), Addr: "127.0.0.1", Port: 8080, Role: model.Compute,
 		CPUCount: 4, MemoryMB: 4096, Incarnation: 1,
 	})
 	if err != nil {
@@ -110,9 +110,9 @@ func (s *site) register(key string, id muster.NodeID) {
 }
 
 // create makes an access key.
-func (s *site) create(admin, name string, role muster.Role) string {
+func (s *site) create(admin, name string, role model.Role) string {
 	s.t.Helper()
-	made, err := s.as(admin).CreateAccessKey(s.t.Context(), muster.CreateAccessKeyInput{Name: name, Role: role})
+	made, err := s.as(admin).CreateAccessKey(s.t.Context(), model.CreateAccessKeyInput{Name: name, Role: role})
 	if err != nil || made.Text == nil {
 		s.t.Fatalf("create a key: %v, %v", made, err)
 	}

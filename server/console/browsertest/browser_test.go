@@ -19,7 +19,7 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -230,7 +230,7 @@ func TestConsole_InChromium(t *testing.T) {
 	screenshot(t, ctx, "3-documentation")
 
 	do(t, ctx, openTab("Watch"), chromedp.Click(execute), shows(".graphiql-response", `"type": "SYNCED"`))
-	for _, id := range []muster.NodeID{"rack1-b", "rack1-c"} {
+	for _, id := range []model.NodeID{"rack1-b", "rack1-c"} {
 		site.register("", id)
 		do(t, ctx, shows(".graphiql-response", fmt.Sprintf(`"id": %q`, id)))
 	}

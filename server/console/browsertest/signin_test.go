@@ -7,7 +7,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/muster-cloud/muster"
+	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server"
 )
 
@@ -50,7 +50,7 @@ func holds(expression string) step {
 	return chromedp.Poll[chromedp.Void](expression, chromedp.WithPollingTimeout(pollTime))
 }
 
-func signedInAs(name string, role muster.Role) step {
+func signedInAs(name string, role model.Role) step {
 	return chromedp.Steps(shows(identity, name+" · "+string(role)), chromedp.WaitVisible(`.graphiql-query-editor .view-line`))
 }
 
@@ -68,7 +68,7 @@ func TestSignIn_ByLink(t *testing.T) {
 
 	// The link opens in the very tab, which loads nothing anew; then in a new page.
 	link := site.link(admin)
-	do(t, ctx, chromedp.Navigate(link), signedInAs("admin", muster.Admin))
+	do(t, ctx, chromedp.Navigate(link), signedInAs("admin", model.Admin))
 	session := keptKey(t, ctx)
 	if session == "" || session == admin {
 		t.Fatalf("the tab keeps %q", session)
@@ -90,8 +90,8 @@ func TestSignIn_ByLink(t *testing.T) {
 		t.Error("a planted secret was not found: the search is worth nothing")
 	}
 
-	do(t, ctx, chromedp.Reload(), signedInAs("admin", muster.Admin))
-	do(t, ctx, chromedp.Navigate("about:blank"), chromedp.Navigate(site.link(admin)), signedInAs("admin", muster.Admin))
+	do(t, ctx, chromedp.Reload(), signedInAs("admin", model.Admin))
+	do(t, ctx, chromedp.Navigate("about:blank"), chromedp.Navigate(site.link(admin)), signedInAs("admin", model.Admin))
 	if again := keptKey(t, ctx); again == "" || again == session {
 		t.Errorf("after another link the tab keeps %q, had %q", again, session)
 	}
@@ -104,7 +104,7 @@ func TestSignIn_BadLinks(t *testing.T) {
 	site := serve(t, server.Options{})
 	used := site.link(site.adminKey())
 	ctx, _ := open(t)
-	do(t, ctx, chromedp.Navigate(used), signedInAs("admin", muster.Admin))
+	do(t, ctx, chromedp.Navigate(used), signedInAs("admin", model.Admin))
 	do(t, ctx, chromedp.Evaluate[chromedp.Void]("sessionStorage.clear()"))
 	for _, test := range []struct{ name, link string }{
 		{"used", used},
@@ -122,8 +122,8 @@ func TestSignIn_BadLinks(t *testing.T) {
 
 func TestSignIn_ByKey(t *testing.T) {
 	site := serve(t, server.Options{})
-	viewer := site.create(site.adminKey(), "carol", muster.Viewer)
-	registrar := site.create(site.adminKey(), "deployer", muster.Registrar)
+	viewer := site.create(site.adminKey(), "carol", model.Viewer)
+	registrar := site.create(site.adminKey(), "deployer", model.Registrar)
 	paste := func(text string) step {
 		return chromedp.Steps(chromedp.WaitVisible(panel+" input"), chromedp.SendKeys(panel+" input", text), chromedp.Click(panel+" form button"))
 	}
@@ -131,7 +131,7 @@ func TestSignIn_ByKey(t *testing.T) {
 	do(t, ctx, chromedp.Navigate("http://"+site.addr+"/playground/"), paste("let me in"), shows(alert, "key"))
 	screenshot(t, ctx, "7-refused")
 
-	do(t, ctx, paste(" "+viewer+" "), signedInAs("carol", muster.Viewer))
+	do(t, ctx, paste(" "+viewer+" "), signedInAs("carol", model.Viewer))
 	session := keptKey(t, ctx)
 	if session == "" || session == viewer {
 		t.Errorf("the tab keeps %q of the key %q", session, viewer)
@@ -144,13 +144,13 @@ func TestSignIn_ByKey(t *testing.T) {
 	}
 	eventually(t, "the session has ended at the server", func() bool {
 		_, err := site.as(session).Whoami(t.Context())
-		return muster.CodeOf(err) == muster.Unauthenticated
+		return model.CodeOf(err) == model.Unauthenticated
 	})
 	if _, err := site.as(viewer).Whoami(t.Context()); err != nil {
 		t.Errorf("the key that was pasted: %v", err)
 	}
 
-	do(t, ctx, paste(registrar), signedInAs("deployer", muster.Registrar))
+	do(t, ctx, paste(registrar), signedInAs("deployer", model.Registrar))
 	if kept := keptKey(t, ctx); kept != registrar {
 		t.Errorf("a key that may not have a session is kept as %q", kept)
 	}
@@ -170,7 +170,7 @@ func TestSignIn_EndOfASessionBringsThePanelBack(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := site.as(admin).RevokeAccessKey(t.Context(), muster.KeyID(me.ID)); err != nil {
+		if _, err := site.as(admin).RevokeAccessKey(t.Context(), model.KeyID(me.ID)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -182,18 +182,18 @@ func TestSignIn_EndOfASessionBringsThePanelBack(t *testing.T) {
 		}
 	}
 
-	do(t, ctx, chromedp.Navigate(site.link(admin)), signedInAs("admin", muster.Admin))
+	do(t, ctx, chromedp.Navigate(site.link(admin)), signedInAs("admin", model.Admin))
 	do(t, ctx, openTab("Watch"), chromedp.Click(execute), shows(".graphiql-response", `"type": "SYNCED"`))
 	revoke()
 	gone("revoked") // by itself: the stream was closed with 4403
 	screenshot(t, ctx, "8-revoked")
 
-	do(t, ctx, chromedp.Navigate(site.link(admin)), signedInAs("admin", muster.Admin))
+	do(t, ctx, chromedp.Navigate(site.link(admin)), signedInAs("admin", model.Admin))
 	revoke()
 	do(t, ctx, openTab("Look"), chromedp.Click(execute))
 	gone("was revoked") // the next request was answered with 401
 
-	do(t, ctx, chromedp.Navigate(site.link(admin)), signedInAs("admin", muster.Admin))
+	do(t, ctx, chromedp.Navigate(site.link(admin)), signedInAs("admin", model.Admin))
 	revoke()
 	do(t, ctx, chromedp.Reload())
 	gone("was revoked")

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"encoding/binary"
+	"errors"
+	"os"
+	"runtime"
+	"syscall"
+	"unsafe"
+
+	"github.com/muster-cloud/muster/agent/internal/pid1"
+)
+
+// Constants of linux/seccomp.h, linux/prctl.h and linux/capability.h.
+const (
+	seccompFilter      = 2
+	prCapAmbient       = 47
+	prCapAmbientClear  = 4
+	capabilityVersion3 = 0x20080522
+)
+
+// confine applies the policy to this thread, and executes the program again, which ends the other threads. Installing
+// the filter while it has CAP_SYS_ADMIN saves no_new_privs, so that set-user-id programs work as in Docker.
+func confine() error {
+	runtime.LockOSThread()
+	policy, err := os.ReadFile(pid1.Policy)
+	if err != nil {
+		return err
+	}
+	if len(policy) < 16 {
+		return errors.New("the policy is damaged")
+	}
+	keep, code := binary.NativeEndian.Uint64(policy), policy[8:]
+	filter := syscall.SockFprog{Len: uint16(len(code) / 8), Filter: (*syscall.SockFilter)(unsafe.Pointer(&code[0]))}
+	_, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL,
+		syscall.PR_SET_SECCOMP, seccompFilter, uintptr(unsafe.Pointer(&filter)))
+	if errno != 0 {
+		return os.NewSyscallError("filter system calls", errno)
+	}
+	if errno := dropCapabilities(keep); errno != 0 {
+		return os.NewSyscallError("drop capabilities", errno)
+	}
+	return syscall.Exec(pid1.Program, []string{"muster-init"}, nil)
+}
+
+func dropCapabilities(keep uint64) syscall.Errno {
+	for n := range 64 {
+		if keep>>n&1 == 1 {
+			continue
+		}
+		_, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_CAPBSET_DROP, uintptr(n), 0)
+		if errno != 0 && errno != syscall.EINVAL { // the kernel does not have it
+			return errno
+		}
+	}
+	if _, _, errno := syscall.RawSyscall6(syscall.SYS_PRCTL, prCapAmbient, prCapAmbientClear, 0, 0, 0, 0); errno != 0 {
+		return errno
+	}
+	header := struct{ version, pid uint32 }{version: capabilityVersion3}
+	var sets [2]struct{ effective, permitted, inheritable uint32 }
+	_, _, errno := syscall.RawSyscall(syscall.SYS_CAPGET,
+		uintptr(unsafe.Pointer(&header)), uintptr(unsafe.Pointer(&sets)), 0)
+	if errno != 0 {
+		return errno
+	}
+	for i := range sets {
+		sets[i].permitted &= uint32(keep >> (32 * i))
+		sets[i].effective, sets[i].inheritable = sets[i].permitted, 0
+	}
+	_, _, errno = syscall.RawSyscall(syscall.SYS_CAPSET,
+		uintptr(unsafe.Pointer(&header)), uintptr(unsafe.Pointer(&sets)), 0)
+	return errno
+}

@@ -1,0 +1,190 @@
+package main
+
+import (
+	"errors"
+	"math/bits"
+	"os"
+	"os/signal"
+	"runtime"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/muster-cloud/muster/agent/internal/pid1"
+)
+
+// spareThreads are created at the start. The Go runtime aborts if it cannot create a thread, as when the instance has
+// reached its limit of processes.
+const spareThreads = 6
+
+// server is the state of process 1. Its goroutines end with the instance.
+type server struct {
+	console     *output
+	consolePipe int
+
+	mu       sync.Mutex // held while forking and reaping
+	children map[int]*child
+	stopping bool
+	speaker  *child // the service whose log is the output of this process; nil: the console is
+}
+
+type child struct {
+	pid1.Request
+	conn   *os.File
+	output *output
+}
+
+// serve returns only if it cannot begin.
+func serve() error {
+	s := &server{children: map[int]*child{}}
+	signals, ended := make(chan os.Signal, 32), make(chan os.Signal, 1)
+	signal.Notify(ended, syscall.SIGCHLD)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT,
+		syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH, syscall.SIGPIPE, pid1.Stop)
+	syscall.Umask(0o022)
+	listener, err := s.takeOver()
+	if err != nil {
+		return err
+	}
+	reserveThreads()
+	go s.accept(listener)
+	for {
+		select {
+		case <-ended:
+			s.reap()
+		case sig := <-signals:
+			s.forward(sig.(syscall.Signal)) //nolint:forcetypeassert // on Linux it is nothing else
+		}
+	}
+}
+
+// takeOver replaces the standard descriptors by /dev/null and a pipe to the console, and returns the listener.
+func (s *server) takeOver() (int, error) {
+	listener, _, errno := syscall.Syscall(syscall.SYS_FCNTL, 0, syscall.F_DUPFD_CLOEXEC, 3)
+	console, _, errno2 := syscall.Syscall(syscall.SYS_FCNTL, 1, syscall.F_DUPFD_CLOEXEC, 3)
+	if errno != 0 || errno2 != 0 {
+		return -1, max(errno, errno2)
+	}
+	null, err := syscall.Open(os.DevNull, syscall.O_RDWR|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return -1, err
+	}
+	if s.console, s.consolePipe, err = newOutput(int(console)); err != nil {
+		return -1, err
+	}
+	redirect(s.consolePipe)
+	return int(listener), errors.Join(syscall.Dup3(null, 0, 0), syscall.Close(null))
+}
+
+// redirect replaces the output of this process. Jobs of cron and others log by writing to /proc/1/fd/1.
+func redirect(pipe int) {
+	_ = syscall.Dup3(pipe, 1, 0) // cannot fail for open descriptors
+	_ = syscall.Dup3(pipe, 2, 0)
+}
+
+func reserveThreads() {
+	var locked, unlocked sync.WaitGroup
+	locked.Add(spareThreads)
+	for range spareThreads {
+		unlocked.Go(func() {
+			runtime.LockOSThread()
+			defer runtime.UnlockOSThread()
+			locked.Done()
+			locked.Wait()
+		})
+	}
+	unlocked.Wait()
+}
+
+func (s *server) accept(listener int) {
+	for {
+		fd, _, err := syscall.Accept4(listener, syscall.SOCK_CLOEXEC|syscall.SOCK_NONBLOCK)
+		if err != nil { // out of memory or descriptors
+			time.Sleep(10 * time.Millisecond)
+			continue
+		}
+		go s.handle(os.NewFile(uintptr(fd), "supervisor"))
+	}
+}
+
+// handle starts the process of a connection. The connection stays open until the process is reaped.
+func (s *server) handle(conn *os.File) {
+	_, _ = conn.Write([]byte{pid1.Hello}) // receive notices an error
+	message, fds := receive(conn)
+	request, ok := pid1.ParseRequest(message)
+	var err error = syscall.EINVAL
+	if ok && len(fds) == 2+bits.OnesCount8(request.Files&7) {
+		err = s.fork(&child{Request: request, conn: conn}, fds)
+	}
+	for _, fd := range fds {
+		_ = syscall.Close(fd)
+	}
+	if err != nil {
+		errno, _ := errors.AsType[syscall.Errno](err)
+		_, _ = conn.Write(pid1.Exit{Failure: errno, Stopping: errno == syscall.ESHUTDOWN}.Bytes())
+		_ = conn.Close()
+	}
+}
+
+// receive returns the next message with its descriptors; nothing after an error.
+func receive(conn *os.File) (message []byte, fds []int) {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return nil, nil
+	}
+	message, control := make([]byte, 16), make([]byte, syscall.CmsgSpace(5*4))
+	var n, attached int
+	_ = raw.Read(func(fd uintptr) bool {
+		n, attached, _, _, err = syscall.Recvmsg(int(fd), message, control, syscall.MSG_CMSG_CLOEXEC)
+		return !errors.Is(err, syscall.EAGAIN) && !errors.Is(err, syscall.EINTR)
+	})
+	if err != nil {
+		return nil, nil
+	}
+	if all, _ := syscall.ParseSocketControlMessage(control[:attached]); len(all) > 0 {
+		fds, _ = syscall.ParseUnixRights(&all[0])
+	}
+	return message[:n], fds
+}
+
+// fork creates the starter of a process. The caller closes fds.
+func (s *server) fork(c *child, fds []int) error {
+	files, rest := []uintptr{0, 0, 0, uintptr(fds[0]), uintptr(fds[1])}, fds[2:]
+	for n := range 3 {
+		if c.Files>>n&1 == 1 {
+			files[n], rest = uintptr(rest[0]), rest[1:]
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stopping && c.Kind != pid1.Command {
+		return syscall.ESHUTDOWN
+	}
+	switch c.Kind {
+	case pid1.Entrypoint:
+		files[1], files[2] = uintptr(s.consolePipe), uintptr(s.consolePipe)
+	case pid1.Service:
+		log, _, errno := syscall.Syscall(syscall.SYS_FCNTL, files[1], syscall.F_DUPFD_CLOEXEC, 3)
+		if errno != 0 {
+			return errno
+		}
+		output, pipe, err := newOutput(int(log))
+		if err != nil {
+			return errors.Join(err, syscall.Close(int(log)))
+		}
+		defer syscall.Close(pipe)
+		c.output, files[1], files[2] = output, uintptr(pipe), uintptr(pipe)
+	}
+	attributes := &syscall.ProcAttr{Files: files, Sys: &syscall.SysProcAttr{Setsid: true, Setctty: c.Terminal}}
+	pid, err := syscall.ForkExec("/proc/self/exe", []string{"muster-init", starterArgument}, attributes)
+	if err != nil {
+		c.output.finish()
+		return err
+	}
+	if c.Kind == pid1.Service && s.speaker == nil && s.leading() == pid1.Service {
+		s.speaker = c
+		redirect(int(files[1]))
+	}
+	s.children[pid] = c
+	return nil
+}

@@ -1,0 +1,170 @@
+package restic
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// The tags of snapshots. Snapshots without one of them were made by hand, and are left alone.
+const (
+	tagBackup = "muster"
+	tagDraft  = "muster-draft"
+	tagWith   = "muster-with:"   // and the name of a volume
+	tagVolume = "muster-volume:" // and the id of the volume
+)
+
+const idDigits = 8
+
+// ErrNoRepository is the error for a volume without a repository.
+var ErrNoRepository = errors.New("the server's --volume-backup-to has no repository")
+
+// Prepare creates the repository of a volume unless it exists, and deletes the locks of interrupted jobs.
+func (s *Session) Prepare(ctx context.Context, volume string) error {
+	config, err := s.ask(ctx, http.MethodGet, volume, "config")
+	if err != nil {
+		return err
+	}
+	if config == nil {
+		// An interrupted init leaves a key, with which restic refuses the next one.
+		if snapshots, err := s.names(ctx, volume, "snapshots"); err != nil || len(snapshots) > 0 {
+			return errors.Join(err, fmt.Errorf("the repository of %s has lost its file config", volume))
+		}
+		if err := s.clear(ctx, volume, "keys"); err != nil {
+			return err
+		}
+		return s.run(ctx, run{volume: volume, args: []string{"init"}})
+	}
+	locks, err := s.names(ctx, volume, "locks")
+	if err != nil || len(locks) == 0 {
+		return err
+	}
+	s.littered[volume] = true
+	return s.clear(ctx, volume, "locks")
+}
+
+// names returns the files of a kind in a repository.
+func (s *Session) names(ctx context.Context, volume, kind string) (files []struct{ Name string }, err error) {
+	list, err := s.ask(ctx, http.MethodGet, volume, kind, "")
+	if err == nil && list != nil {
+		err = json.Unmarshal(list, &files)
+	}
+	return files, err
+}
+
+// clear deletes the files of a kind in a repository.
+func (s *Session) clear(ctx context.Context, volume, kind string) error {
+	files, err := s.names(ctx, volume, kind)
+	for _, f := range files {
+		if _, err := s.ask(ctx, http.MethodDelete, volume, kind, f.Name); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// Source describes a snapshot to make.
+type Source struct {
+	Dir    string // of the volumes
+	Volume string
+	At     time.Time
+	Live   bool     // writers run, so files that vanish are no error
+	Draft  bool     // it is never restored, and only makes the next snapshot fast
+	Parent string   // id of a snapshot whose unchanged files are not read again; empty: the newest
+	With   []string // the other volumes that are backed up at the same moment
+	// VolumeID is the id of the volume; empty: it has none.
+	VolumeID string
+	// IgnoreInodes takes a file for unchanged if it has the size and the time of modification that it has in Parent.
+	IgnoreInodes bool
+}
+
+// Backup makes a snapshot of a volume.
+func (s *Session) Backup(ctx context.Context, from Source) (b model.VolumeBackup, err error) {
+	b.At = from.At.UTC().Truncate(time.Second)
+	tag := tagBackup
+	if from.Draft {
+		tag = tagDraft
+	}
+	args := []string{"backup", "--json", "--host", "muster", "--tag", tag, "--time", b.At.Format(time.DateTime)}
+	if from.Parent != "" {
+		args = append(args, "--parent", from.Parent)
+	}
+	if from.VolumeID != "" {
+		args = append(args, "--tag", tagVolume+from.VolumeID)
+	}
+	if from.IgnoreInodes {
+		args = append(args, "--ignore-inode", "--ignore-ctime")
+	}
+	for _, other := range from.With {
+		args = append(args, "--tag", tagWith+other)
+	}
+	out := &lines{each: func(line string) {
+		var summary struct {
+			ID   string `json:"snapshot_id"`
+			Size int64  `json:"total_bytes_processed"`
+		}
+		if json.Unmarshal([]byte(line), &summary) == nil && len(summary.ID) >= idDigits {
+			b.ID, b.Size = summary.ID[:idDigits], summary.Size
+		}
+	}}
+	args = append(args, "--", from.Volume)
+	err = s.run(ctx, run{volume: from.Volume, args: args, dir: from.Dir, live: from.Live, out: out})
+	if err != nil {
+		s.littered[from.Volume] = true
+	}
+	if from.Draft && b.ID != "" {
+		return b, nil // the next snapshot reads what it lacks
+	} else if err != nil && b.ID != "" { // it lacks files
+		err = errors.Join(err, s.Forget(ctx, from.Volume, []string{b.ID}))
+	} else if err == nil && b.ID == "" {
+		err = errors.New("restic has not named the snapshot that it made")
+	}
+	return b, err
+}
+
+// spareRoom is the space that a restore leaves free on the disk, in bytes.
+const spareRoom = 256 << 20
+
+// Restore writes a snapshot durably to target/VOLUME, and returns the size of its files. restic verifies all data that
+// it reads.
+func (s *Session) Restore(ctx context.Context, volume, id, target string) (size int64, err error) {
+	var out bytes.Buffer
+	args := []string{"stats", "--json", "--no-lock", "--mode", "restore-size", id}
+	if err := s.run(ctx, run{volume: volume, args: args, out: &out}); err != nil {
+		return 0, err
+	}
+	var stats struct {
+		Size int64 `json:"total_size"`
+	}
+	if err := decodeResult(out.Bytes(), &stats); err != nil {
+		return 0, fmt.Errorf("read the size of backup %s: %w", id, err)
+	}
+	var disk unix.Statfs_t
+	if err := errors.Join(unix.Statfs(filepath.Dir(target), &disk), os.Mkdir(target, 0o700)); err != nil {
+		return stats.Size, err
+	}
+	if free := int64(disk.Bavail) * disk.Bsize; free < stats.Size+spareRoom {
+		return stats.Size, fmt.Errorf("the node has %d MiB free, but backup %s of %s needs %d MiB, and %d MiB must "+
+			"stay free: make room there", free>>20, id, volume, stats.Size>>20+1, spareRoom>>20)
+	}
+	args = []string{"restore", "--no-lock", "--target", target, id}
+	out.Reset()
+	help := run{volume: volume, args: []string{"restore", "--help"}, out: &out}
+	if s.run(ctx, help) == nil && bytes.Contains(out.Bytes(), []byte("--sparse")) { // since restic 0.15
+		args = append(args, "--sparse")
+	}
+	if err := s.run(ctx, run{volume: volume, args: args}); err != nil {
+		return stats.Size, fmt.Errorf("backup %s of %s cannot be restored: %w", id, volume, err)
+	}
+	return stats.Size, syncFS(target)
+}

@@ -1,0 +1,95 @@
+// Command compat checks that the source tree still supports everything that an earlier release offers: GraphQL
+// operations, the command line and its output, HTTP routes, template functions and the Go API. internal/build/compat.sh
+// runs the check.
+//
+// The directory baseline records what the release offers. `compat -record` writes it.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/muster-cloud/muster/internal/test/compat/promise"
+	testprogram "github.com/muster-cloud/muster/internal/test/program"
+)
+
+// longest limits the duration of a check or a recording. A program that takes longer hangs.
+const longest = 20 * time.Minute
+
+func main() {
+	var t tree
+	flag.StringVar(&t.baseline, "baseline", "internal/test/compat/baseline", "directory of what the release offers")
+	flag.StringVar(&t.source, "source", ".", "directory of the Go module to check")
+	flag.StringVar(&t.binary, "muster", "", "its muster binary; default: the one that the tests share")
+	record := flag.Bool("record", false, "write the baseline instead of checking it")
+	flag.Parse()
+	if t.binary == "" {
+		var err error
+		if t.binary, err = testprogram.Path(); err != nil {
+			fmt.Fprintln(os.Stderr, "compat:", err)
+			os.Exit(1)
+		}
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, longest)
+	defer cancel()
+	run := check
+	if *record {
+		run = writeBaseline
+	}
+	if err := run(ctx, &t); err != nil {
+		fmt.Fprintln(os.Stderr, "compat:", err)
+		cancel()
+		stop()
+		os.Exit(1)
+	}
+}
+
+// check prints each broken promise and returns an error if there are any.
+func check(ctx context.Context, t *tree) error {
+	found := make([][]promise.Broken, len(parts()))
+	var group errgroup.Group
+	for n, part := range parts() {
+		group.Go(func() (err error) {
+			began := time.Now()
+			if found[n], err = part.check(ctx, t); err != nil {
+				return fmt.Errorf("%s: %w", part.name, err)
+			}
+			fmt.Printf("compat: %-17s %3d broken  %.1f s\n", part.name, len(found[n]), time.Since(began).Seconds())
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	broken := slices.Concat(found...)
+	for _, note := range t.notes {
+		fmt.Println("compat: new to clients of before:", note)
+	}
+	if len(broken) == 0 {
+		return nil
+	}
+	for _, b := range broken {
+		fmt.Fprintf(os.Stderr, "\n%s", b)
+	}
+	return fmt.Errorf("%d promises of the last release are broken: see \"Promises\" in CONTRIBUTING.md", len(broken))
+}
+
+// writeBaseline records what the source tree offers.
+func writeBaseline(ctx context.Context, t *tree) error {
+	for _, part := range parts() {
+		if err := part.record(ctx, t); err != nil {
+			return fmt.Errorf("%s: %w", part.name, err)
+		}
+		fmt.Println("compat: recorded", part.name)
+	}
+	return nil
+}

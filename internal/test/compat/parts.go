@@ -1,0 +1,201 @@
+package main
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+
+	"github.com/vektah/gqlparser/v2"
+	"github.com/vektah/gqlparser/v2/ast"
+
+	"github.com/muster-cloud/muster/internal/test/compat/goapi"
+	"github.com/muster-cloud/muster/internal/test/compat/program"
+	"github.com/muster-cloud/muster/internal/test/compat/promise"
+	"github.com/muster-cloud/muster/internal/test/compat/schema"
+)
+
+// tree holds the paths of the baseline, of the source tree to check, and of the muster binary built from it.
+type tree struct {
+	baseline, source, binary string
+	notes                    []string // schema additions that older clients can receive
+}
+
+// part checks and records one kind of promise.
+type part struct {
+	name   string
+	check  func(context.Context, *tree) ([]promise.Broken, error)
+	record func(context.Context, *tree) error
+}
+
+func parts() []part {
+	return []part{
+		{"GraphQL", checkSchema, recordSchema},
+		{"Go API", checkGo, recordGo},
+		{"command line", checkCommands, recordCommands},
+		{"output and HTTP", checkSession, recordSession},
+	}
+}
+
+const (
+	schemaFile     = "schema.graphqls"
+	operationsFile = "operations.graphql"
+	commandsFile   = "commands.jsonl"
+	sessionFile    = "session.jsonl"
+	goDir          = "go"
+)
+
+func (t *tree) read(name string) ([]byte, error) { return os.ReadFile(filepath.Join(t.baseline, name)) }
+
+func (t *tree) write(name string, text []byte) error {
+	if err := os.MkdirAll(t.baseline, 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(t.baseline, name), text, 0o644)
+}
+
+func checkSchema(_ context.Context, t *tree) ([]promise.Broken, error) {
+	old, err := loadSchema(t.baseline)
+	if err != nil {
+		return nil, err
+	}
+	now, err := loadSchema(t.source)
+	if err != nil {
+		return nil, err
+	}
+	operations, err := t.read(operationsFile)
+	if err != nil {
+		return nil, err
+	}
+	broken, notes := schema.Breaks(old, now)
+	t.notes = append(t.notes, notes...)
+	if len(broken) == 0 { // otherwise the operations would report the same changes again
+		broken = schema.Operations(now, "the release's own client", string(operations))
+	}
+	return broken, nil
+}
+
+func loadSchema(dir string) (*ast.Schema, error) {
+	text, err := os.ReadFile(filepath.Join(dir, schemaFile))
+	if err != nil {
+		return nil, err
+	}
+	return gqlparser.LoadSchema(&ast.Source{Name: filepath.Join(dir, schemaFile), Input: string(text)})
+}
+
+func recordSchema(_ context.Context, t *tree) error {
+	for from, to := range map[string]string{schemaFile: schemaFile, "client/operations.graphql": operationsFile} {
+		text, err := os.ReadFile(filepath.Join(t.source, from))
+		if err == nil {
+			err = t.write(to, text)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkGo(_ context.Context, t *tree) ([]promise.Broken, error) {
+	module, err := goapi.Load(t.source)
+	if err != nil {
+		return nil, err
+	}
+	files := os.DirFS(filepath.Join(t.baseline, goDir))
+	if err := module.CheckConsumer(files, "internal/test/compat/consumer"); err != nil {
+		return nil, err
+	}
+	return module.Breaks(files)
+}
+
+func recordGo(_ context.Context, t *tree) error {
+	module, err := goapi.Load(t.source)
+	if err != nil {
+		return err
+	}
+	dir := filepath.Join(t.baseline, goDir)
+	if err := os.RemoveAll(dir); err != nil { // otherwise removed packages would stay in the baseline
+		return err
+	}
+	return module.WriteBaseline(dir)
+}
+
+// withBinary calls use with the muster binary, which runs in a temporary directory.
+func (t *tree) withBinary(use func(*program.Binary) error) error {
+	dir, err := os.MkdirTemp("", "muster-compat-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	b, err := program.NewBinary(t.binary, dir)
+	if err != nil {
+		return err
+	}
+	return use(b)
+}
+
+func checkCommands(ctx context.Context, t *tree) (broken []promise.Broken, err error) {
+	text, err := t.read(commandsFile)
+	if err != nil {
+		return nil, err
+	}
+	promised, err := program.ReadCommands(text)
+	if err != nil {
+		return nil, err
+	}
+	err = t.withBinary(func(b *program.Binary) error {
+		broken, err = b.CommandBreaks(ctx, promised)
+		return err
+	})
+	return broken, err
+}
+
+func recordCommands(ctx context.Context, t *tree) error {
+	return t.withBinary(func(b *program.Binary) error {
+		commands, err := b.Commands(ctx)
+		if err != nil {
+			return err
+		}
+		if earlier, err := t.read(commandsFile); err == nil {
+			promised, err := program.ReadCommands(earlier)
+			if err != nil {
+				return err
+			}
+			commands = program.Merge(commands, promised)
+		}
+		text, err := program.WriteCommands(commands)
+		if err != nil {
+			return err
+		}
+		return t.write(commandsFile, text)
+	})
+}
+
+func checkSession(ctx context.Context, t *tree) (broken []promise.Broken, err error) {
+	text, err := t.read(sessionFile)
+	if err != nil {
+		return nil, err
+	}
+	promised, err := program.ReadSession(text)
+	if err != nil {
+		return nil, err
+	}
+	err = t.withBinary(func(b *program.Binary) error {
+		broken, err = b.SessionBreaks(ctx, promised)
+		return err
+	})
+	return broken, err
+}
+
+func recordSession(ctx context.Context, t *tree) error {
+	return t.withBinary(func(b *program.Binary) error {
+		results, err := b.Session(ctx)
+		if err != nil {
+			return err
+		}
+		text, err := program.WriteSession(results)
+		if err != nil {
+			return err
+		}
+		return t.write(sessionFile, text)
+	})
+}

@@ -1,0 +1,244 @@
+package deptest_test
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/tools/go/packages"
+)
+
+const module = "github.com/muster-cloud/muster"
+
+// layer says which packages of ours one, and those below it when it ends in
+// "/...", may import. A package that is not here may not exist: adding one is
+// adding a row.
+type layer struct {
+	pkg    string
+	may    []string
+	reason string
+}
+
+// house lists the specific rows before the general ones; arrows point down.
+var house = []layer{
+	{".", []string{"model"}, "only aliases, for programs outside"},
+	{"model", []string{"internal/units", "internal/imageref"}, "the vocabulary needs only parsers, so that everything can stand on it"},
+	{"archive", nil, "what an image is on its way: all who read one check the same"},
+	{"keyfile", []string{"model", "internal/replace", "internal/textfile"}, "secrets in files: all who keep one keep it the same way"},
+	{"local", []string{"model"}, "how programs find the server of their machine: the commands write it and read it, and neither needs the other's code"},
+	{"registry/images", []string{"model", "archive", "internal/replace", "internal/oci", "internal/scrub"}, "a leaf like the others, on the format that it keeps"},
+	{"registry/internal/state", []string{"model"}, "the state in memory knows no rules: package registry decides what is written"},
+	{"registry/internal/explain", []string{"model", "registry/internal/state", "internal/naming", "internal/phrase", "internal/imageref"}, "it reads a view and the facts that it is given, and changes nothing"},
+	{"registry", []string{"model", "registry/internal/explain", "registry/internal/series", "registry/internal/state", "registry/internal/rollout", "registry/watch", "registry/scheduler", "registry/liveness", "registry/auth", "internal/naming", "internal/imageref", "internal/agentport"}, "the use cases know their parts, but no technology: what they need is an interface of their own"},
+	{"registry/auth", []string{"model"}, "what both ends of a connection spell the same: the client and the agent use it too"},
+	{"registry/...", []string{"model"}, "leaves never import each other: what two of them need is vocabulary, or the registry's to connect"},
+	{"registration", []string{"model", "internal/textfile", "internal/natsd"}, "a protocol, usable without the registry"},
+	{"registration/natstest", []string{"model"}, "it tests registration from outside"},
+	{"graph/scalar", []string{"model", "internal/units"}, "how the vocabulary is written in GraphQL"},
+	{"graph/generated", []string{"model", "graph/scalar"}, "bound to the vocabulary, nothing between"},
+	{"graph/transport", []string{"model", "registry", "registry/watch"}, "carries operations and streams, and does not know which there are"},
+	{"graph/transport/audit", nil, "only a test"},
+	{"graph", []string{"model", "registry", "registry/watch", "graph/scalar", "graph/generated", "graph/transport"}, "resolvers parse, call once, and return"},
+	{"server/console", nil, "a page: it speaks to the API like everybody else"},
+	{"server/console/browsertest", nil, "only a test"},
+	{"server", []string{"model", "archive", "keyfile", "registry", "registry/...", "registration", "graph", "graph/...", "server/console", "internal/backup", "server/internal/quorum", "server/internal/feedcluster", "internal/keepalive", "internal/replace", "internal/textfile", "internal/upload", "internal/imageref", "internal/oci", "internal/scrub"}, "the one place where the control plane is put together"},
+	{"client/operations", []string{"model"}, "generated from the schema"},
+	{"client", []string{"model", "client/operations", "registry/auth", "internal/keepalive", "internal/naming"}, "it speaks to a registry over the network, never to its code"},
+	{"agent/driver", []string{"model"}, "the seam: it knows no way to run an instance"},
+	{"agent/driver/drivertest", []string{"model", "agent/driver"}, "every driver passes it, so it knows none"},
+	{"agent/image", []string{"model", "archive", "agent/driver", "internal/distro"}, "a store of trees, which it unpacks"},
+	{"agent/network", []string{"model", "agent/driver", "internal/thread"}, "a leaf like the others, which enters namespaces"},
+	{"agent/nspawn", []string{"model", "archive", "agent/driver", "agent/failpoint", "agent/image", "agent/network", "agent/nspawn/...", "internal/thread", "internal/replace", "internal/distro", "internal/upload", "internal/textfile", "agent/internal/pid1", "agent/internal/pid1/program"}, "a driver is put together from parts that know neither it nor each other"},
+	{"agent/deploy", []string{"model", "agent/driver", "agent/proc", "agent/check", "agent/artifact"}, "a service is put together from parts that know neither it nor each other"},
+	{"agent/artifact", []string{"model", "internal/replace"}, "a cache of files, which must survive a power failure"},
+	{"agent/internal/restic", []string{"model", "internal/thread"}, "it runs a program, and knows neither jobs nor instances"},
+	{"agent/internal/pid1/init", []string{"agent/internal/pid1"}, "it is in every instance: small, static, and without decisions"},
+	{"agent/...", []string{"model", "agent/driver"}, "leaves never import each other: the agent connects them"},
+	{"agent", []string{"model", "client", "client/operations", "registry/auth", "keyfile", "agent/...", "internal/replace", "agent/internal/restic", "internal/agentport", "internal/reflink", "internal/volumedir"}, "a node needs the API and its driver, nothing of the control plane"},
+	{"cli/render", []string{"model", "client", "internal/replace", "internal/textfile", "cli/internal/yamlfile"}, "an output that reads the API"},
+	{"cli/render/tooltest", nil, "only a test"},
+	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
+	{"cli/machine", []string{"model", "examples/systemd"}, "it carries the program and its units to another machine, and knows nothing of either"},
+	{"cli/doctor", []string{"model", "client", "agent/...", "internal/distro"}, "it asks the packages whose needs it checks"},
+	{"cli", []string{"model", "archive", "keyfile", "local", "client", "client/operations", "registry/auth", "registration", "server", "agent", "agent/...", "cli/render", "cli/sim", "cli/doctor", "cli/machine", "internal/backup", "cli/internal/envfile", "internal/naming", "internal/phrase", "internal/textfile", "internal/units", "internal/upload", "cli/internal/yamlfile", "internal/imageref", "internal/distro", "internal/agentport", "cli/internal/buildversion"}, "commands hand over to the package that does it"},
+	{"cmd/muster", []string{"cli"}, "main hands over"},
+	{"examples/systemd", nil, "only files"},
+	{"internal/keepalive", nil, "both ends of a connection tell a dead peer in the same way"},
+	{"internal/test/compat/consumer", []string{".", "agent", "agent/driver", "agent/hollow", "cli", "client", "registration", "server"}, "it is a program of somebody outside"},
+	{"internal/test/compat", []string{"internal/test/compat/goapi", "internal/test/compat/program", "internal/test/compat/promise", "internal/test/compat/schema", "internal/test/program"}, "it runs the checks"},
+	{"internal/test/compat/...", []string{"internal/test/compat/promise"}, "each check looks at what is offered from outside, and knows no other"},
+	{"internal/distro", nil, "a few lines about the machine, for remedies that name a package"},
+	{"internal/replace", nil, "a few lines above the file system, for whoever keeps records"},
+	{"internal/thread", nil, "a few lines above the runtime, for whoever enters a namespace"},
+	{"internal/thread/threadtest", nil, "only a test"},
+	{"internal/backup/targettest", nil, "only a test"},
+	{"internal/backup", []string{"model", "internal/replace"}, "a format and where it is written to: what is in a backup is the server's business"},
+	{"server/internal/quorum", []string{"model", "internal/replace", "internal/scrub"}, "it carries entries and files, and knows neither the database nor the registry"},
+	{"server/internal/feedcluster", []string{"model", "internal/natsd", "server/internal/quorum"}, "it moves streams, and does not know what is in them"},
+	{"internal/natsd", nil, "it runs a NATS server, and does not know what for"},
+	{"internal/test/rowtest", nil, "only for tests"},
+	{"internal/build/reference", []string{"cli"}, "it prints the command tree into the manual"},
+	{"internal/units", nil, "package model imports it"},
+	{"internal/textfile", nil, "it decodes text and knows no format"},
+	{"cli/internal/buildversion", nil, "it reads what the linker recorded"},
+	{"cli/internal/envfile", []string{"internal/textfile"}, "a file format knows no command"},
+	{"cli/internal/yamlfile", []string{"internal/units"}, "callers describe their formats to it"},
+	{"internal/naming", []string{"model"}, "client and registry resolve names by the same rules"},
+	{"internal/phrase", []string{"model"}, "commands and explanations word the same things alike"},
+	{"internal/upload", []string{"model", "internal/replace"}, "commands, server and nodes share it, so it imports none of them"},
+	{"internal/oci", []string{"model", "internal/imageref"}, "it reads images from registries and layouts, and stores nothing"},
+	{"internal/volumedir", []string{"model", "internal/replace"}, "it stores ids with directories, and knows neither the server nor instances"},
+	{"internal/test/runner", []string{"internal/test/load", "internal/test/program"}, "it sets the variables that tests read"},
+	{"internal/...", nil, "tools of the repository"},
+}
+
+// ban forbids what a package reaches, however many imports away.
+type ban struct {
+	from   string
+	never  []string
+	reason string
+}
+
+var bans = []ban{
+	{"model", []string{"net/http", "os", "database/sql", "log/slog"}, "the vocabulary does nothing: no I/O, no log"},
+	{"agent", []string{"gorm.io/...", "github.com/mattn/go-sqlite3", "database/sql", "registry", "server"}, "an agent on a small machine must not carry a database, and must not reach around the API"},
+	{"client", []string{"gorm.io/...", "registry", "graph", "graph/...", "server"}, "whoever imports the client gets a client"},
+	{"registry/auth", []string{"os", "net/http", "log", "database/sql"}, "it reads no file, calls nobody and says nothing: what it is given it judges"},
+	{"registry", []string{"gorm.io/...", "registry/store", "net/http", "github.com/99designs/gqlgen/..."}, "the use cases are the same over any store and any API"},
+	{"registration", []string{"gorm.io/...", "database/sql", "registry", "graph", "client"}, "a protocol: whoever has a NATS server and nothing else of ours can use it"},
+	{"agent", []string{"registration", "github.com/nats-io/..."}, "a node reports what it runs; the registry alone decides what is published"},
+	{"client", []string{"registration", "github.com/nats-io/..."}, "lookups are answered by the API"},
+	{"registry/scheduler", []string{"os", "net", "net/http", "log/slog", "math/rand", "math/rand/v2"}, "placement is a pure function: the same nodes give the same answer"},
+	{"graph", []string{"gorm.io/...", "registry/store"}, "a resolver that reaches the database would go around the use cases"},
+	{"graph/transport", []string{"gorm.io/..."}, "a transport that reaches the database would go around the use cases"},
+}
+
+func load(t *testing.T) map[string]*packages.Package {
+	t.Helper()
+	config := &packages.Config{
+		Mode: packages.NeedName | packages.NeedImports | packages.NeedDeps | packages.NeedModule,
+		Dir:  root,
+	}
+	loaded, err := packages.Load(config, "./...")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ours := make(map[string]*packages.Package, len(loaded))
+	for _, p := range loaded {
+		for _, problem := range p.Errors {
+			t.Errorf("%s: %v", p.PkgPath, problem)
+		}
+		ours[relative(p.PkgPath)] = p
+	}
+	if len(ours) < 10 {
+		t.Fatalf("only %d packages were found", len(ours))
+	}
+	return ours
+}
+
+// relative gives a package of ours the name that the rules use.
+func relative(path string) string {
+	if path == module {
+		return "."
+	}
+	return strings.TrimPrefix(path, module+"/")
+}
+
+func isOurs(path string) bool { return path == module || strings.HasPrefix(path, module+"/") }
+
+// matches tells whether pattern names pkg, or with "/..." something below it.
+func matches(pattern, pkg string) bool {
+	above, tree := strings.CutSuffix(pattern, "/...")
+	return pkg == pattern || tree && strings.HasPrefix(pkg, above+"/")
+}
+
+func anyMatches(patterns []string, pkg string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return matches(pattern, pkg) })
+}
+
+func TestImports_PointDown(t *testing.T) {
+	for name, p := range load(t) {
+		row := slices.IndexFunc(house, func(l layer) bool { return matches(l.pkg, name) })
+		if row < 0 {
+			t.Errorf("%s has no place in the house: add a row that says what it may import and why", name)
+			continue
+		}
+		for path := range p.Imports {
+			if isOurs(path) && !anyMatches(house[row].may, relative(path)) {
+				t.Errorf("%s imports %s, but %s", name, relative(path), house[row].reason)
+			}
+		}
+	}
+}
+
+func TestImports_RulesAreForPackagesThatExist(t *testing.T) {
+	ours := slices.Collect(maps.Keys(load(t)))
+	for _, l := range house {
+		for _, pattern := range append(slices.Clone(l.may), l.pkg) {
+			if !slices.ContainsFunc(ours, func(pkg string) bool { return matches(pattern, pkg) }) {
+				t.Errorf("the rule for %s names %s, which does not exist: remove it", l.pkg, pattern)
+			}
+		}
+	}
+}
+
+func TestImports_NeverReach(t *testing.T) {
+	ours := load(t)
+	for _, b := range bans {
+		p, ok := ours[b.from]
+		if !ok {
+			t.Errorf("there is no package %s any more: remove its row", b.from)
+			continue
+		}
+		for path, chain := range reach(p) {
+			name := path
+			if isOurs(path) {
+				name = relative(path)
+			}
+			if anyMatches(b.never, name) {
+				t.Errorf("%s reaches %s (%s), but %s", b.from, name, strings.Join(chain, " > "), b.reason)
+			}
+		}
+	}
+}
+
+// reach returns every package that p imports, near or far, with one way there.
+// What the standard library needs itself is its own affair.
+func reach(p *packages.Package) map[string][]string {
+	found := map[string][]string{}
+	var walk func(p *packages.Package, chain []string)
+	walk = func(p *packages.Package, chain []string) {
+		for _, path := range slices.Sorted(maps.Keys(p.Imports)) {
+			if _, seen := found[path]; seen {
+				continue
+			}
+			way := append(slices.Clone(chain), path)
+			found[path] = way
+			if p.Imports[path].Module != nil {
+				walk(p.Imports[path], way)
+			}
+		}
+	}
+	walk(p, []string{p.PkgPath})
+	return found
+}
+
+func TestImports_RootIsStandardLibraryOnly(t *testing.T) {
+	ours := load(t)
+	for _, name := range []string{"model", "internal/units", "internal/imageref"} {
+		for path, imported := range ours[name].Imports {
+			if imported.Module != nil && relative(path) != "internal/units" && relative(path) != "internal/imageref" {
+				t.Errorf("%s imports %s, but whoever imports the vocabulary must get nothing else", name, path)
+			}
+		}
+	}
+}
+
+func TestImports_OnlyServerReachesTheStore(t *testing.T) {
+	for name, p := range load(t) {
+		if _, imports := p.Imports[module+"/registry/store"]; imports && name != "server" {
+			t.Errorf("%s imports registry/store, but only server chooses what keeps the state", name)
+		}
+	}
+}

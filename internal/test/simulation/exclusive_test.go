@@ -1,0 +1,136 @@
+package simulation_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/agent/driver/drivertest"
+	"github.com/muster-cloud/muster/model"
+)
+
+// overlapLimit is the time for which an exclusive replica may run beside its replacement after its host has thawed.
+const overlapLimit = time.Second
+
+// TestExclusive leaves an exclusive app alone most of the time, so that its replicas run when their hosts are cut off,
+// frozen, drained or removed, and when the server is killed or its clock is set.
+func TestExclusive(t *testing.T) {
+	// One mishap mostly ends before the next, because nothing moves while the brake holds.
+	quiet := func(p *plan) {
+		p.nodes, p.operators, p.chaos, p.gap, p.pause = 4, 1, 15*time.Minute, 3*time.Minute, 40*time.Second
+	}
+	playSeeds(t, quiet, func(o *operator, ctx context.Context, h *holders) {
+		n, life := pick(o.dice, o.c.nodes), o.c.life.Load()
+		switch wish := o.dice.below(7); {
+		case wish == 0 || life != nil && life.View().AppAt("lock") == nil:
+			in := model.DeployAppInput{Name: "lock", Replicas: new(3), Env: model.Map{"V": fmt.Sprint(o.dice.below(2))}}
+			in.Exclusive, in.Type, in.Command = new(true), new(model.Nano), []string{"hold"}
+			in.Port = new(80)
+			in.Checks = []model.Check{{Name: "up", Kind: model.ExecCheck, Command: []string{"exit", "0", ""}}}
+			o.deployApp(ctx, in)
+		case wish <= 2:
+			h.freeze(n, o.dice.span(40*time.Second, 2*time.Minute))
+		case wish <= 4:
+			d, to := o.dice.span(40*time.Second, 2*time.Minute), o.dice.chance(0.7)
+			o.c.note("%s is cut off for %s (also to the server: %t)", n.name, d, to)
+			n.link.cut(to, true, d)
+		case wish == 5:
+			o.lossWish(ctx, h)
+		}
+		sleep(ctx, 40*time.Second)
+	})
+}
+
+// holders knows which processes of the exclusive app run.
+type holders struct {
+	c       *cluster
+	mu      sync.Mutex
+	running map[*drivertest.Process]*node
+	moves   int              // how often a replica has started on another node than before
+	last    map[string]*node // by replica
+}
+
+// program returns the program of exclusive replicas on a node. It ignores its stop signal.
+func (h *holders) program(n *node) drivertest.Program {
+	return func(p *drivertest.Process) int {
+		h.mu.Lock()
+		if before := h.last[p.Spec.Hostname]; before != nil && before != n {
+			h.moves++
+		}
+		h.running[p], h.last[p.Spec.Hostname] = n, n
+		h.mu.Unlock()
+		h.judge()
+		<-p.Killed
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		delete(h.running, p)
+		return 0
+	}
+}
+
+// judge finds replicas that run twice.
+func (h *holders) judge() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	seen := map[string]*drivertest.Process{}
+	for p, n := range h.running {
+		select {
+		case <-p.Killed:
+			continue
+		default:
+		}
+		if time.Since(n.thawsAt()) < overlapLimit {
+			continue
+		}
+		if other := seen[p.Spec.Hostname]; other != nil {
+			h.c.fault("%s runs twice: in %s on %s, and in %s on %s", p.Spec.Hostname,
+				p.Spec.Machine, n.name, other.Spec.Machine, h.running[other].name)
+		}
+		seen[p.Spec.Hostname] = p
+	}
+}
+
+func (n *node) thawsAt() time.Time {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.thaws
+}
+
+// awaitThaw returns when the host is not frozen.
+func (n *node) awaitThaw() {
+	for time.Until(n.thawsAt()) > 0 && sleep(n.c.ctx, time.Until(n.thawsAt())) {
+	}
+}
+
+// freeze freezes a host: its agent neither sends nor receives, and its supervisors act only a moment after the thaw.
+func (h *holders) freeze(n *node, d time.Duration) {
+	if time.Since(n.thawsAt()) < overlapLimit {
+		return
+	}
+	h.c.note("%s: the host is frozen for %s", n.name, d)
+	n.mu.Lock()
+	n.thaws = time.Now().Add(d)
+	n.mu.Unlock()
+	n.host.DelayLeases(d + overlapLimit/2)
+	h.c.background(func() {
+		sleep(h.c.ctx, d+overlapLimit)
+		h.judge()
+	})
+}
+
+// lossWish drains, removes, freezes or takes back a node.
+func (o *operator) lossWish(ctx context.Context, h *holders) {
+	n := pick(o.dice, o.c.nodes)
+	switch o.dice.below(6) {
+	case 0, 1:
+		in := model.DrainNodeInput{ID: n.name}
+		in.Deadline = pick(o.dice, []*time.Duration{nil, nil, new(o.dice.span(0, time.Minute))})
+		o.node(ctx, "drain", func(ctx context.Context, l *life) (*model.Node, int64, error) { return l.DrainNode(ctx, in) })
+	case 2:
+		h.freeze(n, o.dice.span(20*time.Second, 2*time.Minute))
+	default:
+		o.nodeWish(ctx)
+	}
+}

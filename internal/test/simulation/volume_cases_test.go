@@ -1,0 +1,188 @@
+package simulation_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/volumedir"
+	"github.com/muster-cloud/muster/model"
+)
+
+// withFiles runs the app files on one node, after prepare has changed that.
+func withFiles(t *testing.T, prepare func(*storage), test func(*depot, *storage)) {
+	inDepot(t, 1, 1, func(d *depot) {
+		s := d.hosts[0]
+		s.whileOff(func() { prepare(s) })
+		pass(10 * time.Second)
+		d.deploy("files", 0)
+		d.wantStarts(1)
+		test(d, s)
+	})
+}
+
+func unchanged(*storage)      {}
+func useOldAgent(s *storage)  { s.oldAgent.Store(true) }
+func useOldServer(s *storage) { s.oldServer.Store(true) }
+
+func upgrade(s *storage) {
+	s.oldAgent.Store(false)
+	s.oldServer.Store(false)
+}
+
+// wantStarts waits, and judges that the app runs, and how often its replica has started in all.
+func (d *depot) wantStarts(n int) {
+	pass(45 * time.Second)
+	d.wantApp("files", model.AppRunning, "")
+	if got := d.ledger.starts(); got != n {
+		d.fault("the replica has started %d times, not %d", got, n)
+	}
+}
+
+func (d *depot) wantCondition(s *storage, want bool) {
+	all := d.server().View().LiveNode(s.name).Conditions
+	if slices.ContainsFunc(all, func(c model.NodeCondition) bool { return c.Code == model.MissingVolume && !c.Notice }) != want {
+		d.fault("VOLUME_MISSING should be %t, and the conditions are %+v", want, all)
+	}
+}
+
+func TestVolume_WaitsForItsDisk(t *testing.T) {
+	for name, c := range map[string]struct {
+		before, atBoot func(*storage)
+		disk           string
+		condition      bool
+	}{
+		"of all volumes":     {unchanged, unchanged, "", true},
+		"of one volume":      {unchanged, unchanged, "files", true},
+		"at the upgrade":     {useOldAgent, upgrade, "", true},
+		"with an old agent":  {useOldAgent, unchanged, "", false},
+		"with an old server": {useOldServer, unchanged, "", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFiles(t, c.before, func(d *depot, s *storage) {
+				s.whileOff(func() {
+					s.unmount(c.disk)
+					c.atBoot(s)
+				})
+				pass(time.Minute)
+				d.wantApp("files", model.AppDegraded, "muster app recover files")
+				d.wantCondition(s, c.condition)
+				if entries, _ := os.ReadDir(s.absent); len(entries) > 0 {
+					d.fault("the mount point has %v", entries)
+				}
+				s.mount()
+				if s.oldAgent.Load() { // it does not watch its volumes
+					s.crash(false, time.Second)
+				}
+				d.wantStarts(2)
+				d.wantCondition(s, false)
+			})
+		})
+	}
+}
+
+func TestVolume_ThatWentMissingBeforeTheUpgradeRaisesTheCondition(t *testing.T) {
+	withFiles(t, useOldServer, func(d *depot, s *storage) {
+		s.whileOff(func() { s.unmount("") })
+		pass(time.Minute)
+		upgrade(s)
+		s.crash(false, time.Second)
+		pass(30 * time.Second)
+		d.wantCondition(s, true)
+		s.mount()
+		d.wantStarts(2)
+	})
+}
+
+func TestVolume_GetsAnIDAndAnOwnerWithoutARestart(t *testing.T) {
+	withFiles(t, useOldAgent, func(d *depot, s *storage) {
+		upgrade(s)
+		s.crash(false, time.Second)
+		d.wantStarts(1)
+		dir, err := volumedir.Read(s.path("files"))
+		if o := d.server().View().VolumeRecord("files"); err != nil || dir.ID == "" || o.VolumeID != dir.ID || o.Owner != "files" {
+			d.fault("the directory is %+v (%v), and the record %+v", dir, err, o)
+		}
+	})
+}
+
+func TestVolume_TakesADiskThatIsMountedBeforeItsFirstUse(t *testing.T) {
+	inDepot(t, 1, 2, func(d *depot) {
+		s := d.hosts[1]
+		must(os.MkdirAll(s.path("files"), 0o755))
+		must(os.MkdirAll(filepath.Join(s.spare(), "lost+found"), 0o755))
+		pass(time.Minute)
+		s.absent = s.path("files")
+		s.mount()
+		d.deploy("files", 0)
+		d.wantStarts(1)
+		if rowsIn(s.path("files")) == "" {
+			d.fault("the app does not use the disk")
+		}
+	})
+}
+
+// A directory with an unknown id is also what a server finds that was restored from before a recovery.
+func TestVolume_AnotherDirectoryIsKeptUntilItIsAccepted(t *testing.T) {
+	for name, hasID := range map[string]bool{"without an id": false, "with an unknown id": true} {
+		t.Run(name, func(t *testing.T) {
+			withFiles(t, unchanged, func(d *depot, s *storage) {
+				accept := func() error { return errorOf(d.server().AcceptVolume(d.ctx, model.AcceptVolumeInput{Name: "files"})) }
+				if d.did("accept", accept()) {
+					d.fault("the volume itself was accepted")
+				}
+				s.whileOff(func() {
+					s.unmount("files")
+					must(os.CopyFS(s.path("files"), os.DirFS(s.spare())))
+					if hasID {
+						must(volumedir.Renew(s.path("files")))
+					}
+				})
+				pass(time.Minute)
+				d.wantApp("files", model.AppDegraded, "muster volume accept files")
+				if d.did("remove", errorOf(d.server().RemoveVolume(d.ctx, model.RemoveVolumeInput{Name: "files", Force: true}))) {
+					d.fault("the unknown directory was removed")
+				}
+				must(accept())
+				d.wantStarts(2)
+				s.whileOff(s.mount) // the former directory is no longer the volume
+				pass(time.Minute)
+				d.wantCondition(s, true)
+			})
+		})
+	}
+}
+
+func TestVolume_ARemovalSparesAnotherDirectory(t *testing.T) {
+	withFiles(t, unchanged, func(d *depot, s *storage) {
+		must(errorOf(d.server().RemoveApp(d.ctx, "files")))
+		pass(30 * time.Second)
+		s.unmount("files")
+		must(os.CopyFS(s.path("files"), os.DirFS(s.spare())))
+		must(errorOf(d.server().RemoveVolume(d.ctx, model.RemoveVolumeInput{Name: "files"})))
+		pass(time.Minute)
+		if rowsIn(s.path("files")) == "" || d.listVolumes()[0].Removing {
+			d.fault("the other directory was deleted, or still is to be")
+		}
+	})
+}
+
+func TestVolume_OfAReinstalledNodeSurvivesAStop(t *testing.T) {
+	for name, prepare := range map[string]func(*storage){"with ids": unchanged, "with an old agent": useOldAgent} {
+		t.Run(name, func(t *testing.T) {
+			withFiles(t, prepare, func(d *depot, s *storage) {
+				d.reinstall(s)
+				pass(30 * time.Second)
+				d.recoverEmpty("files")
+				d.wantStarts(2)
+				must(errorOf(d.server().StopApp(d.ctx, "files")))
+				pass(30 * time.Second)
+				d.tidyUp()
+				must(errorOf(d.server().StartApp(d.ctx, "files")))
+				d.wantStarts(3)
+			})
+		})
+	}
+}

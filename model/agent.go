@@ -1,0 +1,293 @@
+package model
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/imageref"
+)
+
+// HeartbeatInput is a heartbeat of a node.
+type HeartbeatInput struct {
+	UID         NodeUID    `json:"uid"`
+	Incarnation int64      `json:"incarnation"`
+	SentAt      *time.Time `json:"sentAt,omitempty"` // by the node's clock
+	// Usage is the last measured resource usage; nil if there is none.
+	Usage *UsageInput `json:"usage,omitempty"`
+	// Conditions lists all current problems of the node; nil for none. It is a pointer to keep the struct comparable.
+	Conditions *[]NodeConditionInput `json:"conditions,omitempty"`
+	// Stopping marks the last heartbeat before the agent stops.
+	Stopping bool `json:"stopping,omitempty"`
+}
+
+// Beat is the response to a heartbeat.
+type Beat struct {
+	NextBeatIn      time.Duration
+	Epoch           string
+	DesiredRevision int64
+	// ReportSequence is the sequence of the last applied report from this incarnation. It is 0 if there was none since
+	// the server started or the node registered.
+	ReportSequence int64
+	// Peers is the current tag of the node's peers.
+	Peers string
+}
+
+// Peers has the networks of the cluster that a node needs for routing.
+type Peers struct {
+	Tag     string // changes with the content
+	Network string // network of all instances of the cluster
+	Subnet  string // subnet of the node's own instances
+	Nodes   []*Peer
+}
+
+// PeerChanges is the difference between the peers of a node at an earlier tag and at Tag.
+type PeerChanges struct {
+	Tag      string
+	Network  string
+	Subnet   string
+	Complete bool     // Nodes has all peers, because the server does not know the earlier tag
+	Nodes    []*Peer  // new and changed ones, or all, sorted by ID
+	Gone     []NodeID // nodes that are no longer peers, sorted
+}
+
+// After returns the peers after the changes. It does not modify p.
+func (p *Peers) After(c *PeerChanges) *Peers {
+	nodes := map[NodeID]*Peer{}
+	if !c.Complete {
+		for _, n := range p.Nodes {
+			nodes[n.ID] = n
+		}
+	}
+	for _, id := range c.Gone {
+		delete(nodes, id)
+	}
+	for _, n := range c.Nodes {
+		nodes[n.ID] = n
+	}
+	after := &Peers{Tag: c.Tag, Network: c.Network, Subnet: c.Subnet, Nodes: make([]*Peer, 0, len(nodes))}
+	for _, id := range slices.Sorted(maps.Keys(nodes)) {
+		after.Nodes = append(after.Nodes, nodes[id])
+	}
+	return after
+}
+
+// Peer is another node with the subnet of its instances.
+type Peer struct {
+	ID     NodeID
+	Addr   string
+	Subnet string
+}
+
+// Assignments is the complete requested state of a node at DesiredRevision.
+type Assignments struct {
+	Epoch           string
+	DesiredRevision int64
+	Subnet          string
+	Instances       []*Assignment
+	// RemoveVolumes lists the names of the volumes to delete.
+	RemoveVolumes []string
+	// VolumeTasks lists the work on volumes. A task that is no longer listed is cancelled.
+	VolumeTasks []*VolumeTask
+	// Volumes has the volumes that the node has or needs. Older servers send none.
+	Volumes []*VolumeAssignment
+}
+
+// Assignment is the requested state of an instance.
+type Assignment struct {
+	ID         InstanceID
+	Generation int64
+	Machine    string
+	Desired    DesiredStatus
+	Ended      bool // the generation ended by itself and must not be started again
+	Name       string
+	BaseImage  string
+	// ImageDigest is the digest of the server's image; empty for a local image of the node.
+	ImageDigest string
+	Command     []string
+	Env         Map
+	CPULimit    int // percent of one core
+	MemLimitMB  int
+	Addr        string
+	Volumes     []VolumeMount
+	DiskLimitMB int // limit of its disk, without volumes; 0: none
+	// Drain is the time for which services continue to run before the requested stop, restart or removal.
+	Drain    time.Duration
+	Services []*ServiceAssignment
+	// Entrypoint replaces that of an OCI image; see ImageConfig.Run.
+	Entrypoint []string
+	// Idle reports that the entrypoint of an OCI image must not run, because the instance was launched for a service.
+	Idle bool
+	// Capabilities lists the capabilities to add.
+	Capabilities []string
+	// Lease limits the time that the instance runs, counted from the request for these assignments; 0: no limit.
+	Lease time.Duration
+}
+
+// MaxMachineUsages is the maximum number of machines in a UsageInput.
+const MaxMachineUsages = 300
+
+// UsageInput is the measured resource usage of a node and its machines.
+type UsageInput struct {
+	CPUPercent float64             `json:"cpuPercent"`
+	MemoryMB   int                 `json:"memoryMb"`
+	Machines   []MachineUsageInput `json:"machines"`
+}
+
+// MachineUsageInput is the measured resource usage of a machine.
+type MachineUsageInput struct {
+	Machine      string  `json:"machine"`
+	CPUPercent   float64 `json:"cpuPercent"`
+	MemoryMB     int     `json:"memoryMb"`
+	MemoryPeakMB *int    `json:"memoryPeakMb,omitempty"`
+	DiskMB       *int    `json:"diskMb,omitempty"`
+	// DiskAt is the time of the measurement of DiskMB, by the clock of the node.
+	DiskAt *time.Time `json:"diskAt,omitempty"`
+}
+
+// ReportInstancesInput reports everything on a node.
+type ReportInstancesInput struct {
+	UID             NodeUID               `json:"uid"`
+	Incarnation     int64                 `json:"incarnation"`
+	Sequence        int64                 `json:"sequence"`
+	Epoch           string                `json:"epoch"`
+	AppliedRevision int64                 `json:"appliedRevision"`
+	Images          []string              `json:"images,omitzero"`  // nil: unchanged
+	Volumes         []string              `json:"volumes,omitzero"` // nil: unchanged
+	Instances       []InstanceReportInput `json:"instances"`
+	Features        []string              `json:"features,omitempty"` // nil: unchanged
+	// VolumeTasks has the results of the assigned tasks that have ended.
+	VolumeTasks []VolumeTaskResult `json:"volumeTasks,omitempty"`
+	// VolumeDirectories describes those of Volumes that the agent could examine.
+	VolumeDirectories []VolumeDirectory `json:"volumeDirectories,omitempty"`
+}
+
+// Validate refuses invalid reports.
+func (in *ReportInstancesInput) Validate() error {
+	return first(
+		CheckID("uid", string(in.UID)),
+		checkImages(in.Images),
+		checkVolumeNames("volumes", in.Volumes),
+		checkVolumeDirectories(in.VolumeDirectories),
+		checkFeatures(in.Features),
+		checkReports(in.Instances),
+		checkTaskResults(in.VolumeTasks),
+	)
+}
+
+// InstanceReportInput is an instance as its agent observes it.
+type InstanceReportInput struct {
+	Machine    string         `json:"machine"`
+	Epoch      string         `json:"epoch"`
+	ID         InstanceID     `json:"id"`
+	Name       string         `json:"name,omitempty"` // the name at launch; empty: the id, or unknown
+	Generation int64          `json:"generation"`
+	Status     InstanceStatus `json:"status"`
+	Reason     string         `json:"reason"`
+	PID        *int           `json:"pid,omitempty"`
+	ExitCode   *int           `json:"exitCode,omitempty"`
+	Output     string         `json:"output"`
+	Addr       string         `json:"addr"`
+	CPULimit   int            `json:"cpuLimit"`
+	MemLimitMB int            `json:"memLimitMb"`
+	BaseImage  string         `json:"baseImage"`
+	// ImageDigest is the digest of the server's image; empty for a local image of the node.
+	ImageDigest string               `json:"imageDigest,omitempty"`
+	Volumes     []VolumeMount        `json:"volumes,omitempty"`
+	DiskLimitMB int                  `json:"diskLimitMb,omitempty"` // 0: none
+	Services    []ServiceReportInput `json:"services,omitempty"`
+	// CapabilityMask is the CapabilitySet.Mask of a running instance.
+	CapabilityMask string `json:"capabilityMask,omitempty"`
+	// AddedCapabilities lists the capabilities that its launch requested.
+	AddedCapabilities []string `json:"addedCapabilities,omitempty"`
+}
+
+func checkReports(reports []InstanceReportInput) error {
+	if len(reports) > MaxReported {
+		return InvalidField("instances", "there are %d, at most %d are allowed", len(reports), MaxReported)
+	}
+	for i := range reports {
+		m := &reports[i]
+		err := first(
+			CheckName("instances.machine", m.Machine),
+			CheckID("instances.id", string(m.ID)),
+			CheckText("instances.epoch", m.Epoch, MaxNameBytes),
+			CheckText("instances.addr", m.Addr, MaxNameBytes),
+			CheckText("instances.baseImage", m.BaseImage, imageref.MaxBytes),
+			CheckText("instances.capabilityMask", m.CapabilityMask, MaxNameBytes),
+			checkCapabilities("instances.addedCapabilities", m.AddedCapabilities),
+			checkDigestIfAny("instances.imageDigest", m.ImageDigest),
+			CheckVolumeMounts("instances.volumes", m.Volumes),
+			CheckDiskLimit("instances.diskLimitMb", m.DiskLimitMB),
+			checkRange("instances.generation", m.Generation, MaxGeneration),
+			checkRange("instances.cpuLimit", int64(m.CPULimit), 100*MaxCPUCount),
+			checkRange("instances.memLimitMb", int64(m.MemLimitMB), MaxMemoryMB),
+		)
+		if err != nil {
+			return err
+		}
+		if err := checkServiceReports(m.Services); err != nil {
+			return err
+		}
+		if CheckName("instances.name", m.Name) != nil {
+			m.Name = "" // an invalid name must not invalidate the whole report
+		}
+		m.Reason = Printable(m.Reason, MaxReasonBytes)
+		m.Output = Storable(m.Output, MaxOutputBytes)
+	}
+	return nil
+}
+
+// AgentRequest is a request of the server to an agent. One of Log, Check and Exec is set.
+type AgentRequest struct {
+	ID    int64         `json:"id"`
+	Log   *LogRequest   `json:"log"`
+	Check *CheckRequest `json:"check"`
+	Exec  *ExecRequest  `json:"exec"`
+}
+
+// CheckRequest passes on the result of a TTL check that a service reported.
+type CheckRequest struct {
+	Service ServiceID   `json:"service"`
+	Check   string      `json:"check"`
+	Status  CheckStatus `json:"status"`
+	Output  string      `json:"output"`
+}
+
+// LogRequest requests a part of the log of a machine or of a service in it.
+type LogRequest struct {
+	Machine string `json:"machine"`
+	Process string `json:"process"` // id of a service; empty: the machine's console
+	Offset  int64  `json:"offset"`  // negative: start with the last Tail lines
+	Tail    int    `json:"tail"`    // negative: all retained output
+	Limit   int    `json:"limit"`   // bytes
+	Wait    bool   `json:"wait"`    // wait a few seconds for new output
+}
+
+// MaxLogData limits the log data in one response of an agent, in bytes before base64 encoding.
+const MaxLogData = 32 << 10
+
+// AgentAnswerInput is the response to an AgentRequest.
+type AgentAnswerInput struct {
+	UID         NodeUID `json:"uid"`
+	Incarnation int64   `json:"incarnation"`
+	ID          int64   `json:"id"`
+	Offset      int64   `json:"offset"`
+	Data        []byte  `json:"data"`
+	End         int64   `json:"end"` // size of the log in bytes
+	Ended       bool    `json:"ended"`
+	Code        *Code   `json:"code,omitempty"` // error code if the request failed
+	Message     string  `json:"message"`
+}
+
+// Validate refuses invalid responses.
+func (in *AgentAnswerInput) Validate() error {
+	switch {
+	case len(in.Data) > MaxLogData:
+		return InvalidField("data", "it has %d bytes, at most %d are taken", len(in.Data), MaxLogData)
+	case in.Offset < 0 || in.End < in.Offset+int64(len(in.Data)):
+		return InvalidField("offset", "%d with %d bytes of data is not before the end, %d",
+			in.Offset, len(in.Data), in.End)
+	}
+	return CheckText("message", in.Message, 1024)
+}

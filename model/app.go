@@ -1,0 +1,261 @@
+package model
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// AppID is the id of an app, such as app-1. It is never reused.
+type AppID string
+
+// AppSequence is the name of the sequence of app ids.
+const AppSequence = "app"
+
+// AppIDOf returns the id of the n-th app.
+func AppIDOf(n int64) AppID { return AppID("app-" + strconv.FormatInt(n, 10)) }
+
+// The limits and defaults of apps.
+const (
+	DefaultProject   = "main"
+	MaxAppNameBytes  = 48 // leaves room for the suffixes of replicas
+	MaxReplicas      = 500
+	MaxSharedPort    = 64 // replicas behind one port of a node
+	KeptReleases     = 10
+	DefaultStableFor = 5 * time.Second
+	DefaultDeadline  = 5 * time.Minute
+	MaxDeadline      = 48 * time.Hour
+)
+
+// The values of App.DefaultsVersion after 0.
+const (
+	// VolumeDefaults makes an image's VOLUME /tmp temporary, and gives beforeDeploy the volumes of a single replica.
+	VolumeDefaults = 1
+	// CurrentDefaults is the version of new apps.
+	CurrentDefaults = VolumeDefaults
+)
+
+// App is a number of equal replicas. Each is a service in a separate instance.
+type App struct {
+	ID       AppID         `gorm:"column:id;primaryKey" json:"id"`
+	Project  string        `gorm:"column:project" json:"project"`
+	Name     string        `gorm:"column:name" json:"name"`
+	Replicas int           `gorm:"column:replicas" json:"replicas"` // requested
+	Desired  DesiredStatus `gorm:"column:desired" json:"desired"`
+	Paused   bool          `gorm:"column:paused" json:"paused"`
+
+	// TargetRelease is the release that all replicas should run; 0 if the only releases have failed.
+	TargetRelease int `gorm:"column:target_release" json:"targetRelease"`
+	// CurrentRelease is the last release whose rollout completed; 0 for none.
+	CurrentRelease int `gorm:"column:current_release" json:"currentRelease"`
+	// PreviousRelease is the release that CurrentRelease replaced; 0 for none.
+	PreviousRelease int `gorm:"column:previous_release" json:"previousRelease"`
+	LatestRelease   int `gorm:"column:latest_release" json:"latestRelease"`
+
+	// Requested has the settings of rollouts as the user gave them. Rollout has them with the defaults for the target.
+	Requested RolloutSettings `gorm:"column:requested;serializer:json" json:"-"`
+	Rollout   Rollout         `gorm:"column:rollout;serializer:json" json:"rollout"`
+	// Backup has the settings for the backups of its volumes as the user gave them.
+	Backup BackupSettings `gorm:"column:backup;serializer:json" json:"backup"`
+	// DefaultsVersion selects the defaults of the version of muster that created the app, so that an upgrade changes
+	// no app. See CurrentDefaults.
+	DefaultsVersion int `gorm:"column:defaults_version" json:"defaultsVersion,omitempty"`
+	// Baseline is the number of replicas that had room when the last rollout began.
+	Baseline int `gorm:"column:baseline" json:"-"`
+	// ProgressAt is the time of the rollout's last step. Its deadline counts from then.
+	ProgressAt time.Time `gorm:"column:progress_at" json:"-"`
+
+	Status       AppStatus `gorm:"column:status" json:"status"`
+	StatusReason string    `gorm:"column:status_reason" json:"statusReason"`
+	// ReadyReplicas counts the replicas that are healthy and get requests; UpdatedReplicas those of the target among
+	// them.
+	ReadyReplicas   int       `gorm:"column:ready_replicas" json:"readyReplicas"`
+	UpdatedReplicas int       `gorm:"column:updated_replicas" json:"updatedReplicas"`
+	WaitingReplicas int       `gorm:"column:waiting_replicas" json:"waitingReplicas"` // for room
+	CreatedAt       time.Time `gorm:"column:created_at;autoCreateTime:false" json:"createdAt"`
+	// Revision is the revision of the last change.
+	Revision int64 `gorm:"column:revision" json:"revision"`
+}
+
+// TableName returns the name of the database table.
+func (App) TableName() string { return "apps" }
+
+// Clone returns a copy that may be modified.
+func (a *App) Clone() *App { return new(*a) }
+
+// RollsOut reports whether a rollout is in progress or paused.
+func (a *App) RollsOut() bool { return a.TargetRelease != a.CurrentRelease }
+
+// PinnedReleases returns the numbers of the releases whose images and uploads the server retains. Some may be 0.
+func (a *App) PinnedReleases() []int {
+	return []int{cmp.Or(a.TargetRelease, a.LatestRelease), a.CurrentRelease, a.PreviousRelease}
+}
+
+// AppPath returns the text that identifies an app in place of its id: its name, after its project and a slash unless
+// that is DefaultProject.
+func AppPath(project, name string) string {
+	if cmp.Or(project, DefaultProject) == DefaultProject {
+		return name
+	}
+	return project + "/" + name
+}
+
+// AppStatus is the observed status of an app.
+type AppStatus string
+
+// The statuses of an app.
+const (
+	AppDeploying AppStatus = "DEPLOYING" // replicas are being started, replaced or removed
+	AppRunning   AppStatus = "RUNNING"   // exactly the requested replicas are ready
+	AppDegraded  AppStatus = "DEGRADED"  // some replicas are unhealthy or have no room
+	AppPaused    AppStatus = "PAUSED"    // its rollout is paused
+	AppFailed    AppStatus = "FAILED"    // no release has ever completed its rollout
+	AppStopping  AppStatus = "STOPPING"
+	AppStopped   AppStatus = "STOPPED"
+	AppRemoving  AppStatus = "REMOVING"
+)
+
+// Rollout determines how the replicas of an app are replaced.
+type Rollout struct {
+	// Surge is the number of replicas that may be started before their predecessors have ended.
+	Surge int `json:"surge"`
+	// Unavailable is the number of replicas that may be stopped before their replacements are ready.
+	Unavailable int `json:"unavailable"`
+	// Deadline is the time without progress after which the release fails.
+	Deadline time.Duration `json:"deadline"`
+}
+
+// Replica is the place of a service in an app.
+type Replica struct {
+	AppID   AppID `json:"appId"`
+	Release int   `json:"release"`
+	Number  int   `json:"number"` // from 1; 0: the service runs the release's beforeDeploy
+	// Serving reports that the replica has been healthy for StableFor once. Before that, it gets no requests.
+	Serving bool `json:"serving"`
+	// Forwarded reports that the agent has added the replica to the fixed port of its app.
+	Forwarded bool `json:"forwarded,omitempty"`
+	// Flapped is the reason why the replica stopped being healthy before it was Serving.
+	Flapped string `json:"flapped,omitempty"`
+	// Abandoned reports that an operator has recovered the app elsewhere, although the replica may still run.
+	Abandoned bool `json:"abandoned,omitempty"`
+}
+
+// ReplicaName returns the name of a replica's service and instance.
+func ReplicaName(app string, number int) string {
+	if number == 0 {
+		return app + "-before-deploy"
+	}
+	return app + "-" + strconv.Itoa(number)
+}
+
+// SharedPort returns the app whose replicas on a node share the node port of the service, or "".
+func (s *Service) SharedPort() AppID {
+	if s.Replica == nil || !s.FixedPort {
+		return ""
+	}
+	return s.Replica.AppID
+}
+
+// PortOwner returns the name under which a node knows a node port: the id of its service, or, for a port that the
+// replicas of an app share, a name such as app-1-tcp-80. An app has two ports during a rollout that changes its port.
+func PortOwner(service ServiceID, shared AppID, p Published) string {
+	if shared == "" {
+		return string(service)
+	}
+	return string(shared) + "-" + strings.ToLower(string(p.Protocol)) + "-" + strconv.Itoa(p.Port)
+}
+
+// AppFilter selects apps that match every given field.
+type AppFilter struct {
+	ID      *AppID      `json:"id,omitempty"`
+	Project *string     `json:"project,omitempty"`
+	Name    *string     `json:"name,omitempty"`
+	Status  []AppStatus `json:"status,omitempty"`
+}
+
+// Matches reports whether the filter selects a. A nil filter selects all apps.
+func (f *AppFilter) Matches(a *App) bool {
+	return f == nil || (f.ID == nil || *f.ID == a.ID) &&
+		(f.Project == nil || *f.Project == a.Project) &&
+		(f.Name == nil || *f.Name == a.Name) &&
+		(len(f.Status) == 0 || slices.Contains(f.Status, a.Status))
+}
+
+// AppEdge is an app with its cursor.
+type AppEdge struct {
+	Cursor string
+	Node   *App
+}
+
+// AppConnection is a page of apps. Count returns the number of all matching apps.
+type AppConnection struct {
+	Edges    []*AppEdge
+	PageInfo *PageInfo
+	Count    func() int
+}
+
+// TotalCount returns the number of all matching apps.
+func (c *AppConnection) TotalCount() int { return c.Count() }
+
+// AppPlan describes the effect of a deployment.
+type AppPlan struct {
+	Creates bool `json:"creates"`
+	// Release is the number of the new release; 0 if the replicas keep theirs.
+	Release    int             `json:"release"`
+	Changes    []FieldChange   `json:"changes"`
+	Placements []Placement     `json:"placements"`
+	Volumes    []PlannedVolume `json:"volumes"`
+	Warnings   []Warning       `json:"warnings"`
+}
+
+// PlannedVolume says which data a path has after a change of an app.
+type PlannedVolume struct {
+	Replica string    `json:"replica"` // empty: all replicas
+	Path    string    `json:"path"`
+	Volume  string    `json:"volume"` // its name, or the path of a host directory; empty for UseTemporary
+	Use     VolumeUse `json:"use"`
+	// SharedWith has the other apps and the instances outside of apps that mount the volume.
+	SharedWith []string `json:"sharedWith"`
+}
+
+// VolumeUse is the effect of an app's change on a volume.
+type VolumeUse string
+
+// The uses of a volume.
+const (
+	UseKept       VolumeUse = "KEPT"        // it exists, and keeps its data
+	UseNew        VolumeUse = "NEW"         // it is created empty
+	UseShared     VolumeUse = "SHARED"      // others mount it too, or several replicas write to it
+	UseLeftBehind VolumeUse = "LEFT_BEHIND" // it is no longer mounted at the path, and keeps its data
+	UseTemporary  VolumeUse = "TEMPORARY"   // the path is on the disk of the replica, and is deleted with it
+)
+
+// FieldChange is a setting that a deployment changes. From and To are text for people, and empty for no value.
+type FieldChange struct {
+	Field string `json:"field"`
+	From  string `json:"from"`
+	To    string `json:"to"`
+}
+
+// Placement says what a deployment would do with a replica.
+type Placement struct {
+	Replica string          `json:"replica"`
+	Action  PlacementAction `json:"action"`
+	Node    NodeID          `json:"node"`   // empty if the replica would wait
+	Reason  string          `json:"reason"` // why it would wait
+}
+
+// PlacementAction is the planned action for a replica.
+type PlacementAction string
+
+// The actions of a plan.
+const (
+	KeepReplica    PlacementAction = "KEEP"
+	StartReplica   PlacementAction = "START"
+	ReplaceReplica PlacementAction = "REPLACE"    // the new one starts first
+	RestartReplica PlacementAction = "STOP_FIRST" // the old one ends first
+	RemoveReplica  PlacementAction = "REMOVE"
+	WaitForRoom    PlacementAction = "WAIT"
+)

@@ -1,0 +1,171 @@
+package model
+
+import (
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// CheckKind is the kind of a health check.
+type CheckKind string
+
+// The kinds of checks.
+const (
+	ExecCheck CheckKind = "EXEC" // runs a command; its exit code is the status, as in Nagios plugins
+	HTTPCheck CheckKind = "HTTP"
+	TCPCheck  CheckKind = "TCP"
+	TTLCheck  CheckKind = "TTL" // expects the service to call reportCheck within each interval
+	// HealthCheck runs a command like Docker's HEALTHCHECK: with the service's environment, and every exit code but 0
+	// is CRITICAL.
+	HealthCheck CheckKind = "HEALTHCHECK"
+)
+
+// CheckStatus is the result of a health check.
+type CheckStatus string
+
+// The statuses of a check, as in Nagios.
+const (
+	CheckOK       CheckStatus = "OK"
+	CheckWarning  CheckStatus = "WARNING"
+	CheckCritical CheckStatus = "CRITICAL"
+	CheckUnknown  CheckStatus = "UNKNOWN" // has not run, or could not run
+)
+
+// Valid reports whether s is a known status.
+func (s CheckStatus) Valid() bool {
+	switch s {
+	case CheckOK, CheckWarning, CheckCritical, CheckUnknown:
+		return true
+	}
+	return false
+}
+
+// The limits and defaults of checks.
+const (
+	MaxChecks            = 16
+	MinCheckInterval     = time.Second
+	MaxCheckInterval     = 24 * time.Hour
+	DefaultCheckInterval = 10 * time.Second
+	DefaultCheckTimeout  = 5 * time.Second
+	MaxCheckTries        = 10
+	MaxCheckThreshold    = 100
+	MaxCheckPath         = 2048
+)
+
+// Check is a health check of a service. It runs on the node of the service.
+type Check struct {
+	Name string    `json:"name"`
+	Kind CheckKind `json:"kind"`
+
+	Command []string `json:"command,omitempty"` // EXEC, HEALTHCHECK
+
+	Port       int    `json:"port,omitempty"`       // HTTP, TCP; 0: the port of the service
+	Path       string `json:"path,omitempty"`       // HTTP; empty: /
+	TLS        bool   `json:"tls,omitempty"`        // HTTP: use HTTPS
+	SkipVerify bool   `json:"skipVerify,omitempty"` // HTTPS: accept any certificate
+	Status     int    `json:"status,omitempty"`     // HTTP: expected status code; 0: 200 to 399
+	Body       string `json:"body,omitempty"`       // HTTP: text that must occur in the first 64 KiB of the response
+
+	Interval     time.Duration `json:"interval,omitempty"`     // between two runs; 0: DefaultCheckInterval
+	Timeout      time.Duration `json:"timeout,omitempty"`      // of an attempt; 0: 5 s, but at most Interval
+	Tries        int           `json:"tries,omitempty"`        // attempts before a run fails; 0: 1
+	Pause        time.Duration `json:"pause,omitempty"`        // between two attempts
+	InitialDelay time.Duration `json:"initialDelay,omitempty"` // from the service's start to the first run
+
+	// StartPeriod is the time after InitialDelay in which failures do not count until a run passes; at least Interval.
+	StartPeriod time.Duration `json:"startPeriod,omitempty"`
+
+	// FailAfter and PassAfter are the numbers of consecutive runs that change the status from OK and back to OK; 0: 1.
+	FailAfter int `json:"failAfter,omitempty"`
+	PassAfter int `json:"passAfter,omitempty"`
+}
+
+// WithDefaults returns the check with all defaults set.
+func (c Check) WithDefaults() Check {
+	if c.Interval == 0 {
+		c.Interval = DefaultCheckInterval
+	}
+	if c.Timeout == 0 {
+		c.Timeout = min(DefaultCheckTimeout, c.Interval)
+	}
+	c.Tries, c.FailAfter, c.PassAfter = max(c.Tries, 1), max(c.FailAfter, 1), max(c.PassAfter, 1)
+	if c.Kind == HTTPCheck && c.Path == "" {
+		c.Path = "/"
+	}
+	return c
+}
+
+// Validate refuses an invalid check. The field of the error starts with prefix.
+func (c *Check) Validate(prefix string, servicePort int) error {
+	if err := CheckName(prefix+".name", c.Name); err != nil {
+		return err
+	}
+	if err := c.validateKind(prefix, servicePort); err != nil {
+		return err
+	}
+	return c.validateTimes(prefix)
+}
+
+func (c *Check) validateKind(prefix string, servicePort int) error {
+	switch c.Kind {
+	case ExecCheck, HealthCheck:
+		if len(c.Command) == 0 {
+			return InvalidField(prefix+".command", "it is empty; give the command of the check %s", c.Name)
+		}
+		return checkWords(prefix+".command", c.Command)
+	case HTTPCheck, TCPCheck:
+		switch {
+		case c.Port < 0 || c.Port > 65535:
+			return InvalidField(prefix+".port", "%d is not between 1 and 65535", c.Port)
+		case c.Port == 0 && servicePort == 0:
+			return InvalidField(prefix+".port",
+				"neither the check %s nor its service has a port; give one of them one", c.Name)
+		case c.Path != "" && (!strings.HasPrefix(c.Path, "/") || len(c.Path) > MaxCheckPath ||
+			strings.ContainsAny(c.Path, " \r\n\x00") || !utf8.ValidString(c.Path)):
+			return InvalidField(prefix+".path",
+				"%.80q is not a valid path; use one that starts with /, such as /healthz", c.Path)
+		case c.Status != 0 && (c.Status < 100 || c.Status > 599):
+			return InvalidField(prefix+".status", "%d is not an HTTP status code", c.Status)
+		}
+		return CheckText(prefix+".body", c.Body, MaxReasonBytes)
+	case TTLCheck:
+		return nil
+	}
+	return InvalidField(prefix+".kind", "%q is not a kind of check; use EXEC, HTTP, TCP or TTL", c.Kind)
+}
+
+func (c *Check) validateTimes(prefix string) error {
+	d := c.WithDefaults()
+	switch {
+	case d.Interval < MinCheckInterval || d.Interval > MaxCheckInterval:
+		return InvalidField(prefix+".interval", "%s is not between %s and %s",
+			d.Interval, MinCheckInterval, MaxCheckInterval)
+	case d.Timeout <= 0 || d.Timeout > d.Interval && (c.Kind != HealthCheck || d.Timeout > MaxCheckInterval):
+		return InvalidField(prefix+".timeout", "%s is not above 0s and at most the interval, %s", d.Timeout, d.Interval)
+	case d.Tries > MaxCheckTries || c.Tries < 0:
+		return InvalidField(prefix+".tries", "%d is not between 1 and %d", c.Tries, MaxCheckTries)
+	case d.Pause < 0 || d.Pause > d.Interval:
+		return InvalidField(prefix+".pause", "%s is not between 0s and the interval, %s", d.Pause, d.Interval)
+	case d.InitialDelay < 0 || d.InitialDelay > MaxCheckInterval:
+		return InvalidField(prefix+".initialDelay", "%s is not between 0s and %s", d.InitialDelay, MaxCheckInterval)
+	case d.StartPeriod < 0 || d.StartPeriod > MaxCheckInterval:
+		return InvalidField(prefix+".startPeriod", "%s is not between 0s and %s", d.StartPeriod, MaxCheckInterval)
+	case c.FailAfter < 0 || d.FailAfter > MaxCheckThreshold:
+		return InvalidField(prefix+".failAfter", "%d is not between 1 and %d", c.FailAfter, MaxCheckThreshold)
+	case c.PassAfter < 0 || d.PassAfter > MaxCheckThreshold:
+		return InvalidField(prefix+".passAfter", "%d is not between 1 and %d", c.PassAfter, MaxCheckThreshold)
+	}
+	return nil
+}
+
+// CheckResult is the latest result of a health check.
+type CheckResult struct {
+	Name   string      `json:"name"`
+	Status CheckStatus `json:"status"`
+	// Since is the time of the last change of the status.
+	Since *time.Time `json:"since,omitempty"`
+	// Output is the output of the last run, at most MaxOutputBytes; not in the change log.
+	Output string `json:"output,omitempty"`
+	// At is the time of the last run; not in the change log.
+	At *time.Time `json:"at,omitempty"`
+}

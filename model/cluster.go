@@ -1,0 +1,284 @@
+package model
+
+import "time"
+
+// HealthStatus is the overall health of the cluster.
+type HealthStatus string
+
+// The statuses of a cluster.
+const (
+	ClusterHealthy  HealthStatus = "HEALTHY"
+	ClusterDegraded HealthStatus = "DEGRADED"
+)
+
+// ClusterHealth describes the health of the cluster.
+type ClusterHealth struct {
+	Status HealthStatus
+	// DegradedBecause lists every reason why the cluster is DEGRADED.
+	DegradedBecause []DegradedReason
+	Nodes           []*StatusCount
+	Instances       []*StatusCount
+	Conditions      []*Condition
+	// NodeConditions lists the conditions of all nodes, sorted by node.
+	NodeConditions []NodeCondition
+	Brake          *Condition
+	Revision       int64
+	LastBackup     *Backup // nil: there is none
+}
+
+// DegradedReason is a reason why the cluster is DEGRADED.
+type DegradedReason struct {
+	// Code is the status or the condition that needs attention, such as FAILED or DISK_FULL.
+	Code string `json:"code"`
+	// Objects has the ids of the first five affected nodes, instances or services. Cluster conditions have none.
+	Objects []string `json:"objects"`
+	// Count is the number of all affected objects.
+	Count int `json:"count"`
+	// Message describes the reason for people.
+	Message string `json:"message"`
+}
+
+// StatusCount is the number of objects in a status.
+type StatusCount struct {
+	Status string
+	Count  int
+}
+
+// ServerInfo has the version and settings of a server, and the range of its change log.
+type ServerInfo struct {
+	Version           string
+	ClusterUID        string
+	ClusterShortID    string
+	Epoch             string
+	Revision          int64
+	Cursor            Cursor
+	OldestRevision    int64
+	StartedAt         time.Time
+	HeartbeatInterval time.Duration
+	UnhealthyAfter    time.Duration
+	PruneAfter        time.Duration
+}
+
+// HealthFilter selects changes that match every given field. NodeID is an id or uid, which the registry resolves into
+// NodeUID.
+type HealthFilter struct {
+	Kinds      []ChangeKind `json:"kinds,omitempty"`
+	NodeID     *string      `json:"nodeId,omitempty"`
+	InstanceID *InstanceID  `json:"instanceId,omitempty"`
+	ServiceID  *ServiceID   `json:"serviceId,omitempty"`
+	NodeUID    NodeUID      `json:"-"`
+}
+
+// ConditionName is the name of a cluster condition: a state that needs attention or explains the behaviour of the
+// cluster.
+type ConditionName string
+
+// Conditions that are stored. The change log has their changes with the kind CLUSTER.
+const (
+	// Brake: so many nodes became silent at once that the server or its network is the likely cause.
+	Brake ConditionName = "BRAKE"
+	// ExpiryPostponed: silent nodes do not expire, because this server could not have received their heartbeats.
+	ExpiryPostponed ConditionName = "EXPIRY_POSTPONED"
+	// Restored: the database was restored from a backup; newer instances and services are found on the nodes.
+	Restored ConditionName = "RESTORED"
+)
+
+// Conditions that are not stored and are visible only while they are active.
+const (
+	// StartupGrace: the server started recently.
+	StartupGrace ConditionName = "STARTUP_GRACE"
+	// ReadOnly: mutations are refused.
+	ReadOnly ConditionName = "READ_ONLY"
+	// FeedUnreachable: the server cannot write to or read from the discovery feed.
+	FeedUnreachable ConditionName = "FEED_UNREACHABLE"
+	// FeedFlawed: the discovery feed rejects some entries or has too few replicas.
+	FeedFlawed ConditionName = "FEED_FLAWED"
+	// BackupLate: scheduled backups fail.
+	BackupLate ConditionName = "BACKUP_LATE"
+	// VolumeBackupLate: scheduled backups of a volume fail.
+	VolumeBackupLate ConditionName = "VOLUME_BACKUP_LATE"
+	// VolumeBackupUnverified: the last test restore of a volume has failed.
+	VolumeBackupUnverified ConditionName = "VOLUME_BACKUP_UNVERIFIED"
+	// VolumeBackupSlow: the last backup of a volume has paused its writers for more than half of the allowed time.
+	VolumeBackupSlow ConditionName = "VOLUME_BACKUP_SLOW"
+	// FilesDamaged: an image or an upload in use is missing or damaged, and no server that answers has an intact copy.
+	FilesDamaged ConditionName = "FILES_DAMAGED"
+	// ServersAtRisk: one of several servers is away or has a problem, or none would take over.
+	ServersAtRisk ConditionName = "SERVERS_AT_RISK"
+	// DiskLow: the disk of the server's data is almost full; everything still works.
+	DiskLow ConditionName = "DISK_LOW"
+	// DiskFailed: the database cannot be written because its disk is full, read-only or broken.
+	DiskFailed ConditionName = "DISK_FAILED"
+	// Insecure: other machines connect without TLS, as configured.
+	Insecure ConditionName = "INSECURE"
+)
+
+// ConditionStatus reports whether a condition is active.
+type ConditionStatus string
+
+// The statuses of a condition.
+const (
+	Holds ConditionStatus = "HOLDS"
+	Clear ConditionStatus = "CLEAR"
+)
+
+// Condition is a condition of the cluster.
+type Condition struct {
+	Name   ConditionName   `gorm:"column:name;primaryKey" json:"name"`
+	Status ConditionStatus `gorm:"column:status" json:"status"`
+	Reason string          `gorm:"column:reason" json:"reason"`
+	// Since is the time of the last change of the status.
+	Since time.Time `gorm:"column:since" json:"since"`
+	// Until is the latest time at which the condition ends by itself; nil if unknown.
+	Until *time.Time `gorm:"column:until" json:"until"`
+	// Revision is the revision of the last change.
+	Revision int64 `gorm:"column:revision" json:"revision"`
+}
+
+// TableName returns the name of the database table.
+func (Condition) TableName() string { return "conditions" }
+
+// Evidence has the observations that explain why an object is not healthy.
+type Evidence struct {
+	Reason string
+	// LastBeat is the time of the last message from the node; nil if there was none or it is irrelevant.
+	LastBeat *time.Time
+	// Silence is the time since then.
+	Silence *time.Duration
+	// MissedBeats is the number of heartbeats missed since then.
+	MissedBeats *int
+	// ClockSkew is the node's time minus the server's at the last heartbeat. It includes the network delay.
+	ClockSkew *time.Duration
+	// ExitCode is the exit code of the instance.
+	ExitCode *int
+}
+
+// NodeCondition is a problem of a node that does not make it UNHEALTHY: its agent sends heartbeats, but something on
+// the machine needs attention. Every part of an agent reports problems as conditions:
+//
+//   - The part calls setConditions of package agent with all its current problems, as often as it likes. Each heartbeat
+//     has the conditions of all parts.
+//   - The registry stores them with the node, in one commit for each difference. It clears conditions that are missing
+//     in the latest heartbeat, and adds those that the server itself observes (registry/node_condition.go).
+//   - `node list` and `node show`, `cluster health`, `why` and the metric muster_registry_node_conditions show them.
+//     A condition makes the cluster DEGRADED unless it is a Notice.
+//
+// Message and Fix must not change while the problem stays the same: with a measured value in them, each heartbeat would
+// add a change to the log.
+type NodeCondition struct {
+	// Node is the id of the node, for lists with several nodes.
+	Node NodeID `json:"node"`
+	// Code identifies the problem for programs. Newer agents can report codes that are not listed below.
+	Code string `json:"code"`
+	// Message describes the problem for people.
+	Message string `json:"message"`
+	// Fix is the command that repairs the problem, to be run on the node as root; empty if there is none.
+	Fix string `json:"fix,omitempty"`
+	// Object is the id of the affected instance or service; empty if the whole node is affected.
+	Object string `json:"object,omitempty"`
+	// Notice marks a condition that may be intended.
+	Notice bool `json:"notice,omitempty"`
+	// Since is the time at which the server first received the condition.
+	Since time.Time `json:"since"`
+}
+
+// The codes of conditions that agents report.
+const (
+	// NetworkNotRepaired: the instance network has a fault that the agent cannot repair.
+	NetworkNotRepaired = "NETWORK_NOT_REPAIRED"
+	// ForwardingDropped: a firewall on the node drops packets to and from instances.
+	ForwardingDropped = "FORWARDING_DROPPED"
+	// PortUnreachable: other hosts cannot connect to a published port, although its service works.
+	PortUnreachable = "PORT_UNREACHABLE"
+	// RecordDamaged: a file of the agent about an instance is unreadable and could not be restored.
+	RecordDamaged = "RECORD_DAMAGED"
+	// DiskFull: the disk for instances is full. The node gets no new instances meanwhile.
+	DiskFull = "DISK_FULL"
+	// DiskReadOnly: the disk of the node is read-only. The node gets no new instances.
+	DiskReadOnly = "DISK_READ_ONLY"
+	// OutOfMemory: the kernel killed a process in an instance or service, which continues to run.
+	OutOfMemory = "OUT_OF_MEMORY"
+	// ServicesRestricted: services and commands in instances inherit a restriction of the agent's systemd unit that
+	// makes some of them crash.
+	ServicesRestricted = "SERVICES_RESTRICTED"
+	// UnitsFailed: systemd inside an instance has failed units.
+	UnitsFailed = "UNITS_FAILED"
+)
+
+// The codes of conditions that the server observes.
+const (
+	// InstancesNotEnding: a stop or termination of instances waits for the node's agent, which is silent.
+	InstancesNotEnding = "INSTANCES_NOT_ENDING"
+	// CapacityExceeded: the instances of the node reserve more resources than it has.
+	CapacityExceeded = "CAPACITY_EXCEEDED"
+	// ServiceFlapping: a service repeatedly fails and recovers, and is withheld from the discovery feed.
+	ServiceFlapping = "SERVICE_FLAPPING"
+	// FailedService: a service has failed, and its policy does not start it again.
+	FailedService = "SERVICE_FAILED"
+	// AddressUnreachable: an instance has an address outside of its node's network, to which other nodes have no route.
+	AddressUnreachable = "ADDRESS_UNREACHABLE"
+	// MissingVolume: the directory of a volume is gone, or another one is in its place. Object is its name.
+	MissingVolume = "VOLUME_MISSING"
+)
+
+// MaxNodeConditions is the maximum number of conditions in a heartbeat.
+const MaxNodeConditions = 300
+
+// NodeConditionInput is a condition as an agent reports it; see NodeCondition.
+type NodeConditionInput struct {
+	Code    string `json:"code"`
+	Message string `json:"message"`
+	Fix     string `json:"fix,omitempty"`
+	Object  string `json:"object,omitempty"`
+	Notice  bool   `json:"notice,omitempty"`
+}
+
+// HasCondition reports whether a condition is active for an object; the empty object is the node itself.
+func (n *Node) HasCondition(code, object string) bool {
+	for k := range n.Conditions {
+		if n.Conditions[k].Code == code && n.Conditions[k].Object == object {
+			return true
+		}
+	}
+	return false
+}
+
+// CertificateAuthority signs the certificates of the server and of nodes.
+type CertificateAuthority struct {
+	Pin       string // SHA-256 hash of its public key, as in join tokens
+	NotBefore time.Time
+	NotAfter  time.Time
+	// Issues is true for the authority that signs new certificates.
+	Issues      bool
+	Certificate string // in PEM format
+}
+
+// Backup describes a completed backup of a server.
+type Backup struct {
+	At       time.Time `gorm:"column:at" json:"at"` // time of the state in the backup
+	Revision int64     `gorm:"column:revision" json:"revision"`
+	Size     int64     `gorm:"column:size" json:"size"`     // in bytes
+	Target   string    `gorm:"column:target" json:"target"` // location of the backup
+}
+
+// TableName returns the name of the database table.
+func (Backup) TableName() string { return "backup" }
+
+// Disk describes the file system that holds the server's data directory.
+type Disk struct {
+	// Path is the data directory.
+	Path string
+	// Free is the free space for the server, and Size the size of the file system, in bytes.
+	Free, Size int64
+	// Failure is the reason why the database cannot be written, with the next step; empty if it can.
+	Failure string
+}
+
+// Free space below which a disk is low: 1/20 of the disk, at most 1 GiB.
+const (
+	lowDiskPart  = 20
+	lowDiskBytes = 1 << 30
+)
+
+// Low reports whether the disk is almost full.
+func (d *Disk) Low() bool { return d.Size > 0 && d.Free < min(d.Size/lowDiskPart, lowDiskBytes) }

@@ -1,0 +1,60 @@
+package model
+
+import (
+	"runtime"
+	"strings"
+)
+
+// The features that agents advertise in Node.Features. An agent ignores settings that it does not know, so a service
+// that needs a feature is placed only on nodes that have it.
+const (
+	FeatureLeases         = "leases"           // stops an instance whose lease expires
+	FeatureOCIImages      = "oci-images"       // also capabilities, stop signals, HEALTHCHECK and exec's tools
+	FeatureRestartOnCheck = "restart-on-check" // applies RestartPolicy.OnCheck
+	FeatureServiceVolumes = "service-volumes"  // makes the user of a service the owner of its volumes
+	FeatureSharedPorts    = "shared-ports"     // spreads a node port over the replicas of an app
+	FeatureUploads        = "uploads"          // downloads the files of a service from the server
+	FeatureVolumeTasks    = "volume-tasks"     // backs up, restores and renames volumes
+	// FeatureRestic is advertised while restic is installed on the node.
+	FeatureRestic = "restic"
+	// FeatureVolumeIDs is advertised by agents that store an id with each volume, and check it before each use.
+	FeatureVolumeIDs = "volume-ids"
+)
+
+// MaxFeatures is the maximum number of features of a node.
+const MaxFeatures = 256
+
+// Features lists the features of the agents of this version, sorted.
+func Features() []string {
+	return []string{
+		architectureFeature + runtime.GOARCH,
+		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
+		FeatureUploads, FeatureVolumeTasks,
+	}
+}
+
+// architectureFeature is the prefix of the feature that names the architecture of a node, as in arch-arm64.
+const architectureFeature = "arch-"
+
+// Architecture returns the node's architecture, such as amd64. It returns "" if its agent does not report it.
+func (n *Node) Architecture() string {
+	for _, feature := range n.Features {
+		if architecture, ok := strings.CutPrefix(feature, architectureFeature); ok {
+			return architecture
+		}
+	}
+	return ""
+}
+
+// checkFeatures accepts unknown names, because an agent can be newer than its server.
+func checkFeatures(features []string) error {
+	if len(features) > MaxFeatures {
+		return InvalidField("features", "there are %d, at most %d are allowed", len(features), MaxFeatures)
+	}
+	for _, name := range features {
+		if err := CheckName("features", name); err != nil {
+			return err
+		}
+	}
+	return nil
+}

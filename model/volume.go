@@ -1,0 +1,207 @@
+package model
+
+import (
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The limits of volumes.
+const (
+	MaxVolumeMounts = 16   // of an instance
+	MaxVolumes      = 1024 // of a node
+	MaxHostPaths    = 64   // that a node allows
+	MaxPathBytes    = 1024
+)
+
+// The range of disk limits in MiB. The minimum leaves room for a file system.
+const (
+	MinDiskLimitMB = 32
+	MaxDiskLimitMB = 16 << 20
+)
+
+// CheckDiskLimit refuses a disk limit outside its range. 0 means no limit.
+func CheckDiskLimit(field string, mb int) error {
+	if mb != 0 && (mb < MinDiskLimitMB || mb > MaxDiskLimitMB) {
+		return InvalidField(field, "%d is not between %d and %d MiB; omit it for no limit",
+			mb, MinDiskLimitMB, MaxDiskLimitMB)
+	}
+	return nil
+}
+
+// VolumeMount is a mount in an instance: the volume Name, or the host directory HostPath.
+type VolumeMount struct {
+	Name     string `json:"name,omitempty"`
+	HostPath string `json:"hostPath,omitempty"` // on the node, as allowed by its agent
+	Path     string `json:"path"`               // in the instance
+	ReadOnly bool   `json:"readOnly,omitempty"`
+	// Shared acknowledges that the volume has other writers, or belongs to another app.
+	Shared bool `json:"shared,omitempty"`
+}
+
+// Volume is a named directory on a node that persists after the instances that use it.
+type Volume struct {
+	Name    string
+	NodeUID NodeUID
+	// Removing reports that the volume was removed but its node has not confirmed this yet.
+	Removing bool
+	// ID is the random id that is also stored with its data; empty until its node has reported one.
+	ID     string
+	Status VolumeStatus
+}
+
+// RemoveVolumeInput identifies a volume to remove.
+type RemoveVolumeInput struct {
+	Name string
+	// NodeID is the id or uid of its node; nil if only one node has a volume of this name.
+	NodeID *string
+	// Force also removes the volume of a stopped app, which then starts with an empty one.
+	Force bool
+}
+
+// Validate refuses invalid input.
+func (in *RemoveVolumeInput) Validate() error {
+	if err := CheckName("name", in.Name); err != nil || in.NodeID == nil {
+		return err
+	}
+	return CheckID("nodeId", *in.NodeID)
+}
+
+// VolumeEdge is a volume with its cursor.
+type VolumeEdge struct {
+	Cursor string
+	Node   *Volume
+}
+
+// VolumeConnection is a page of volumes. Count returns the number of all volumes.
+type VolumeConnection struct {
+	Edges    []*VolumeEdge
+	PageInfo *PageInfo
+	Count    func() int
+}
+
+// TotalCount returns the number of all volumes.
+func (c *VolumeConnection) TotalCount() int { return c.Count() }
+
+// reserved returns the directories of an instance in which nothing can be mounted.
+func reserved() []string { return []string{"/proc", "/sys", "/dev", "/run"} }
+
+// Within reports whether the clean absolute path p is dir or below it.
+func Within(p, dir string) bool {
+	return p == dir || strings.HasPrefix(p, strings.TrimSuffix(dir, "/")+"/")
+}
+
+// CheckPath accepts absolute paths in their shortest form.
+func CheckPath(field, p string) error {
+	if p == "" {
+		return InvalidField(field, "it is empty; give an absolute path, such as /data")
+	}
+	if err := CheckText(field, p, MaxPathBytes); err != nil {
+		return err
+	}
+	if !path.IsAbs(p) {
+		return InvalidField(field, "%q is not absolute; begin it with a slash", p)
+	}
+	if clean := path.Clean(p); clean != p {
+		return InvalidField(field, "%q is not in its shortest form; use %q", p, clean)
+	}
+	return nil
+}
+
+// CheckVolumeMounts refuses invalid mounts. The field of the error is below field, such as volumes[1].path.
+func CheckVolumeMounts(field string, mounts []VolumeMount) error {
+	if len(mounts) > MaxVolumeMounts {
+		return InvalidField(field, "there are %d, at most %d are allowed", len(mounts), MaxVolumeMounts)
+	}
+	for i := range mounts {
+		at := field + "[" + strconv.Itoa(i) + "]"
+		if err := mounts[i].check(at); err != nil {
+			return err
+		}
+		for _, m := range mounts[:i] {
+			switch {
+			case m.Path == mounts[i].Path:
+				return InvalidField(at+".path", "two volumes have the path %s; use different paths", m.Path)
+			case m.Name != "" && m.Name == mounts[i].Name:
+				return InvalidField(at+".name", "the volume %s is listed twice; remove one", m.Name)
+			}
+		}
+	}
+	return nil
+}
+
+func (m *VolumeMount) check(at string) error {
+	switch {
+	case m.Name == "" && m.HostPath == "":
+		return InvalidField(at+".name", "it is empty; set the name of a volume, or hostPath")
+	case m.Name != "" && m.HostPath != "":
+		return InvalidField(at+".hostPath", "it cannot be combined with the name %q; set only one", m.Name)
+	case m.Name != "":
+		if err := CheckName(at+".name", m.Name); err != nil {
+			return err
+		}
+	default:
+		if err := CheckPath(at+".hostPath", m.HostPath); err != nil {
+			return err
+		}
+	}
+	if err := CheckPath(at+".path", m.Path); err != nil {
+		return err
+	}
+	if m.Path == "/" {
+		return InvalidField(at+".path", "a volume cannot replace the root directory; use a path such as /data")
+	}
+	taken := func(dir string) bool { return Within(m.Path, dir) }
+	if i := slices.IndexFunc(reserved(), taken); i >= 0 {
+		return InvalidField(at+".path",
+			"%q is in %s, which is reserved in every instance; use another path such as /data", m.Path, reserved()[i])
+	}
+	return nil
+}
+
+// AllowsHostPath reports whether the node allows a host path by its text. The agent also resolves symbolic links.
+func (n *Node) AllowsHostPath(p string) bool {
+	return slices.ContainsFunc(n.HostPaths, func(dir string) bool { return Within(p, dir) })
+}
+
+// HasVolume reports whether the node has a volume that is not being removed.
+func (n *Node) HasVolume(name string) bool {
+	return slices.Contains(n.Volumes, name) && !slices.Contains(n.RemovingVolumes, name)
+}
+
+func checkVolumeNames(field string, names []string) error {
+	if len(names) > MaxVolumes {
+		return InvalidField(field, "there are %d, at most %d are allowed", len(names), MaxVolumes)
+	}
+	for _, name := range names {
+		if err := CheckName(field, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkHostPaths(field string, paths []string) error {
+	if len(paths) > MaxHostPaths {
+		return InvalidField(field, "there are %d, at most %d are allowed", len(paths), MaxHostPaths)
+	}
+	for _, p := range paths {
+		if err := CheckPath(field, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkTemporaryVolumes(paths []string) error {
+	if len(paths) > MaxVolumeMounts {
+		return InvalidField("temporaryVolumes", "there are %d, at most %d are allowed", len(paths), MaxVolumeMounts)
+	}
+	for _, p := range paths {
+		if err := CheckPath("temporaryVolumes", p); err != nil {
+			return err
+		}
+	}
+	return nil
+}

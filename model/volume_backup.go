@@ -1,0 +1,209 @@
+package model
+
+import (
+	"slices"
+	"time"
+)
+
+// The defaults and limits of volume backups.
+const (
+	DefaultBackupKeep     = 24
+	DefaultBackupKeepDays = 7
+	DefaultBackupPause    = 30 * time.Second
+	DefaultVerifyEvery    = 24 * time.Hour
+	MinBackupEvery        = 10 * time.Second
+	MaxBackupKeep         = 100
+	MaxBackupPause        = time.Hour
+	MaxListedBackups      = 256 // of a volume; older ones are in its repository only
+)
+
+// BackupSettings determine how the volumes of an app are backed up; nil: the default. They are not part of a release.
+// The fields mean the same as those of BackupPolicy.
+type BackupSettings struct {
+	BackupEvery    *time.Duration `json:"backupEvery,omitzero"`
+	BackupKeep     *int           `json:"backupKeep,omitzero"`
+	BackupKeepDays *int           `json:"backupKeepDays,omitzero"`
+	BackupPause    *time.Duration `json:"backupPause,omitzero"`
+	BeforeBackup   []string       `json:"beforeBackup,omitzero"`
+	AfterBackup    []string       `json:"afterBackup,omitzero"`
+	VerifyEvery    *time.Duration `json:"verifyEvery,omitzero"`
+}
+
+// BackupPolicy is BackupSettings with the defaults.
+type BackupPolicy struct {
+	Every    time.Duration `json:"every"`    // 0: only on request
+	Keep     int           `json:"keep"`     // number of the newest backups to retain
+	KeepDays int           `json:"keepDays"` // number of days whose last backup is retained too
+	// Pause is the longest time for which writers are paused, so that all files are from one moment; 0: never.
+	Pause       time.Duration `json:"pause"`
+	Before      []string      `json:"before"` // command that runs in a replica; if it fails, so does the backup
+	After       []string      `json:"after"`  // command that runs in the replica in any case
+	VerifyEvery time.Duration `json:"verifyEvery"`
+}
+
+// Policy returns the settings with the defaults.
+func (s BackupSettings) Policy() *BackupPolicy {
+	return &BackupPolicy{
+		Every: valueOr(s.BackupEvery, 0), Keep: valueOr(s.BackupKeep, DefaultBackupKeep),
+		KeepDays: valueOr(s.BackupKeepDays, DefaultBackupKeepDays), Pause: valueOr(s.BackupPause, DefaultBackupPause),
+		Before: append([]string{}, s.BeforeBackup...), After: append([]string{}, s.AfterBackup...),
+		VerifyEvery: valueOr(s.VerifyEvery, DefaultVerifyEvery),
+	}
+}
+
+func (s BackupSettings) validate() error {
+	p := s.Policy()
+	switch {
+	case p.Keep < 1 || p.Keep > MaxBackupKeep:
+		return InvalidField("backupKeep", "%d is not between 1 and %d", p.Keep, MaxBackupKeep)
+	case p.Pause != 0 && (p.Pause < time.Second || p.Pause > MaxBackupPause):
+		return InvalidField("backupPause", "%s is not between 1s and %s; use 0s for no pause", p.Pause, MaxBackupPause)
+	case slices.Index(p.Before, "") == 0:
+		return InvalidField("beforeBackup", "its first word is empty; give the program to run")
+	case slices.Index(p.After, "") == 0:
+		return InvalidField("afterBackup", "its first word is empty; give the program to run")
+	}
+	return first(
+		CheckBackupInterval("backupEvery", p.Every), CheckBackupInterval("verifyEvery", p.VerifyEvery),
+		checkRange("backupKeepDays", int64(p.KeepDays), MaxBackupKeep),
+		checkWords("beforeBackup", p.Before), checkWords("afterBackup", p.After),
+	)
+}
+
+// CheckBackupInterval accepts 0 and intervals from MinBackupEvery.
+func CheckBackupInterval(field string, d time.Duration) error {
+	if d != 0 && d < MinBackupEvery {
+		return InvalidField(field, "%s is shorter than %s; use 0s for no schedule", d, MinBackupEvery)
+	}
+	return nil
+}
+
+// BackupOnto returns the backup settings of an app after the input has been applied to them.
+func (in *DeployAppInput) BackupOnto(s BackupSettings) BackupSettings {
+	if in.Replace {
+		s = BackupSettings{}
+	}
+	return overlay(s, in.BackupSettings, in.Reset)
+}
+
+// VolumeBackup is a backup of a volume: a snapshot in its restic repository.
+type VolumeBackup struct {
+	ID   string    `json:"id"`   // the first 8 digits of the snapshot's id
+	At   time.Time `json:"at"`   // it has everything that was written before
+	Size int64     `json:"size"` // of the files in bytes; 0: unknown
+	// VolumeID is the id of the volume that was backed up; empty: unknown.
+	VolumeID string `json:"volumeId,omitempty"`
+}
+
+// VolumeRecord describes a volume that belongs to an app or has backups. It outlasts the volume and its node.
+type VolumeRecord struct {
+	Name string `gorm:"column:name;primaryKey" json:"name"`
+	// Home is the node that last had the volume of an app; empty if the volume may be created again. It keeps an app
+	// from starting with an empty volume after that node is gone.
+	Home NodeUID `gorm:"column:home" json:"home"`
+	// VolumeID is the id of the volume on Home; empty if it has none yet.
+	VolumeID string `gorm:"column:volume_id" json:"volumeId,omitempty"`
+	// Superseded has the ids of the copies that restores and recoveries have given up, oldest first.
+	Superseded []string `gorm:"column:superseded;serializer:json" json:"superseded,omitempty"`
+	// Owner is the path of the app that used the volume first, which may have been removed since; empty for none.
+	Owner string `gorm:"column:owner" json:"owner,omitempty"`
+	// App is the path of the app whose settings apply; empty for none.
+	App     string         `gorm:"column:app" json:"app"`
+	Every   time.Duration  `gorm:"column:every" json:"every"`                     // between backups; 0: no schedule
+	Backups []VolumeBackup `gorm:"column:backups;serializer:json" json:"backups"` // newest first
+	// AttemptedAt is when the last backup was started; Failure says why it failed, or why none can be started.
+	AttemptedAt  *time.Time    `gorm:"column:attempted_at" json:"attemptedAt"`
+	Failure      string        `gorm:"column:failure" json:"failure"`
+	Verification *Verification `gorm:"column:verification;serializer:json" json:"verification"` // the last one
+	// Paused is the time for which the last backup has paused the writers.
+	Paused time.Duration `gorm:"column:paused" json:"paused"`
+	// Verified is the id of the newest backup that was found restorable. It is always retained.
+	Verified string `gorm:"column:verified" json:"verified"`
+	// Kept lists the copies that restores have replaced.
+	Kept []KeptVolume `gorm:"column:kept;serializer:json" json:"kept"`
+	// Revision is the revision of the last change.
+	Revision int64 `gorm:"column:revision" json:"revision"`
+}
+
+// TableName returns the name of the database table.
+func (VolumeRecord) TableName() string { return "volume_records" }
+
+// Clone returns a copy that may be modified. Its slices are shared: replace them instead of changing them.
+func (r *VolumeRecord) Clone() *VolumeRecord { return new(*r) }
+
+// KeptVolume is a volume that a restore has replaced and renamed.
+type KeptVolume struct {
+	Name string `json:"name"`
+	Node NodeID `json:"node"`
+}
+
+// Verification is the result of a test restore.
+type Verification struct {
+	Restorable bool          `json:"restorable"`
+	Checked    bool          `json:"checked"` // an instance of the app has passed its checks with the data
+	Backup     string        `json:"backup"`  // id; empty if none was reached
+	DataAt     *time.Time    `json:"dataAt"`  // time of that backup
+	At         time.Time     `json:"at"`
+	Took       time.Duration `json:"took"`
+	Reason     string        `json:"reason"` // why it failed
+}
+
+// VolumeRecordEdge is a record with its cursor.
+type VolumeRecordEdge struct {
+	Cursor string
+	Node   *VolumeRecord
+}
+
+// VolumeRecordConnection is a page of records. Count returns the number of all of them.
+type VolumeRecordConnection struct {
+	Edges    []*VolumeRecordEdge
+	PageInfo *PageInfo
+	Count    func() int
+}
+
+// TotalCount returns the number of all records.
+func (c *VolumeRecordConnection) TotalCount() int { return c.Count() }
+
+// RestoreVolumeInput requests the restore of a volume.
+type RestoreVolumeInput struct {
+	Name   string  `json:"name"`
+	Backup string  `json:"backup,omitzero"` // empty: the newest
+	As     string  `json:"as,omitzero"`     // name of the restored volume; empty: Name
+	NodeID *string `json:"nodeId,omitzero"` // nil: the node of the volume if that is HEALTHY, else any
+	// Alone leaves out the volumes that were backed up together with it. As implies it.
+	Alone bool `json:"alone,omitzero"`
+}
+
+// Validate refuses invalid input.
+func (in *RestoreVolumeInput) Validate() error {
+	if in.As != "" {
+		if err := CheckName("as", in.As); err != nil {
+			return err
+		}
+	}
+	return first(CheckName("name", in.Name), checkBackupID(in.Backup), CheckID("nodeId", valueOr(in.NodeID, "any")))
+}
+
+// RecoverAppInput requests that the replicas of a lost node start elsewhere.
+type RecoverAppInput struct {
+	ID     AppID   `json:"id"`
+	Backup string  `json:"backup,omitzero"` // empty: the newest; it also selects those made together with it
+	NodeID *string `json:"nodeId,omitzero"` // nil: any that fits
+	Empty  bool    `json:"empty,omitzero"`  // start with empty volumes
+}
+
+// Validate refuses invalid input.
+func (in *RecoverAppInput) Validate() error {
+	if in.Empty && (in.Backup != "" || in.NodeID != nil) {
+		return InvalidField("empty", "nothing is restored, so neither a backup nor a node can be chosen")
+	}
+	return first(checkBackupID(in.Backup), CheckID("nodeId", valueOr(in.NodeID, "any")))
+}
+
+func checkBackupID(id string) error {
+	if id != "" && !backupID.MatchString(id) {
+		return InvalidField("backup", "%.80q is not the id of a backup, which has 8 hex digits; see "+
+			"muster volume list-backups", id)
+	}
+	return nil
+}

@@ -1,0 +1,174 @@
+package model
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// VolumeJobSequence is the name of the sequence of job ids.
+const VolumeJobSequence = "job"
+
+// VolumeJobIDOf returns the id of the n-th job.
+func VolumeJobIDOf(n int64) string { return "job-" + strconv.FormatInt(n, 10) }
+
+// MaxJobVolumes is the maximum number of volumes of a job.
+const MaxJobVolumes = 32
+
+var backupID = regexp.MustCompile(`^[0-9a-f]{8}$`)
+
+// VolumeJob is work on volumes of one node. It survives restarts of the server and of the agent.
+type VolumeJob struct {
+	ID           string          `gorm:"column:id;primaryKey" json:"id"`
+	Kind         VolumeJobKind   `gorm:"column:kind" json:"kind"`
+	Status       VolumeJobStatus `gorm:"column:status" json:"status"`
+	StatusReason string          `gorm:"column:status_reason" json:"statusReason"`
+	// Task is its present step on the node; empty for none.
+	Task    VolumeTaskKind `gorm:"column:task" json:"task"`
+	NodeUID NodeUID        `gorm:"column:node_uid" json:"nodeUid"`
+	Node    NodeID         `gorm:"column:node" json:"node"`
+	AppID   AppID          `gorm:"column:app_id" json:"appId"`    // empty: the volumes belong to no app
+	Replica int            `gorm:"column:replica" json:"replica"` // number of the replica that mounts them
+	Volumes []JobVolume    `gorm:"column:volumes;serializer:json" json:"volumes"`
+	// Service runs the commands of a backup, or was started by a verification; empty for none.
+	Service ServiceID `gorm:"column:service" json:"service"`
+	// Paused is the time for which a backup has paused the writers.
+	Paused    time.Duration `gorm:"column:paused" json:"paused"`
+	CreatedAt time.Time     `gorm:"column:created_at;autoCreateTime:false" json:"createdAt"`
+	StartedAt *time.Time    `gorm:"column:started_at" json:"startedAt"`
+	EndedAt   *time.Time    `gorm:"column:ended_at" json:"endedAt"`
+	// Revision is the revision of the last change.
+	Revision int64 `gorm:"column:revision" json:"revision"`
+}
+
+// TableName returns the name of the database table.
+func (VolumeJob) TableName() string { return "volume_jobs" }
+
+// Clone returns a copy that may be modified.
+func (j *VolumeJob) Clone() *VolumeJob {
+	c := *j
+	c.Volumes = slices.Clone(j.Volumes)
+	return &c
+}
+
+// Ended reports whether the job has succeeded or failed.
+func (j *VolumeJob) Ended() bool { return j.Status == JobSucceeded || j.Status == JobFailed }
+
+// JobVolume is a volume in a job.
+type JobVolume struct {
+	Name string `json:"name"`
+	// Backup is the id of the backup that was requested, created or restored; DataAt is its time, once it is known.
+	Backup string     `json:"backup"`
+	DataAt *time.Time `json:"dataAt"`
+	As     string     `json:"as"`     // the name under which it is restored
+	KeptAs string     `json:"keptAs"` // the new name of a volume that has the name As
+	// Temporary is the volume into which the backup is downloaded.
+	Temporary string `json:"temporary,omitempty"`
+	// VolumeID is the id of the volume to back up or set aside; empty if it has none. Other directories are left alone.
+	VolumeID string `json:"volumeId,omitempty"`
+}
+
+// VolumeJobKind is the purpose of a job.
+type VolumeJobKind string
+
+// The kinds of jobs.
+const (
+	BackupJob   VolumeJobKind = "BACKUP"
+	RestoreJob  VolumeJobKind = "RESTORE"
+	VerifyJob   VolumeJobKind = "VERIFY"    // restores into temporary volumes, and runs the app's checks with them
+	ScanJob     VolumeJobKind = "SCAN"      // reads the list of backups from the repository
+	SetAsideJob VolumeJobKind = "SET_ASIDE" // renames a volume that was restored on another node
+)
+
+// VolumeJobStatus is the status of a job.
+type VolumeJobStatus string
+
+// The statuses of a job.
+const (
+	JobWaiting   VolumeJobStatus = "WAITING" // for an earlier job with the same volume
+	JobRunning   VolumeJobStatus = "RUNNING"
+	JobSucceeded VolumeJobStatus = "SUCCEEDED"
+	JobFailed    VolumeJobStatus = "FAILED"
+)
+
+// VolumeJobEdge is a job with its cursor.
+type VolumeJobEdge struct {
+	Cursor string
+	Node   *VolumeJob
+}
+
+// VolumeJobConnection is a page of jobs. Count returns the number of all of them.
+type VolumeJobConnection struct {
+	Edges    []*VolumeJobEdge
+	PageInfo *PageInfo
+	Count    func() int
+}
+
+// TotalCount returns the number of all jobs.
+func (c *VolumeJobConnection) TotalCount() int { return c.Count() }
+
+// VolumeTaskKind is a step of a job on its node. Each may be repeated after an interruption.
+type VolumeTaskKind string
+
+// The kinds of tasks.
+const (
+	BackupTask VolumeTaskKind = "BACKUP" // back Name up, and delete the backups that are not retained
+	FetchTask  VolumeTaskKind = "FETCH"  // restore a backup of Name as the volume Temporary
+	RenameTask VolumeTaskKind = "RENAME" // rename As to KeptAs, and then Temporary, if given, to As
+	ListTask   VolumeTaskKind = "LIST"   // list the backups of Name
+)
+
+// VolumeTask is the assignment of a step of a job.
+type VolumeTask struct {
+	Job     string
+	Kind    VolumeTaskKind
+	Volumes []JobVolume
+	Key     string    // of the repositories; empty for RenameTask
+	Now     time.Time // by the server's clock, which dates the backups
+
+	// The other fields are for BackupTask.
+
+	Policy  *BackupPolicy
+	Service ServiceID // whose instance runs the commands of the policy; empty: they do not run
+	Retain  []string  // ids of backups to retain in any case
+}
+
+// VolumeTaskResult is the outcome of a task.
+type VolumeTaskResult struct {
+	Job      string         `json:"job"`
+	Kind     VolumeTaskKind `json:"kind"`
+	Failure  string         `json:"failure"` // empty: it succeeded
+	PausedMs int            `json:"pausedMs"`
+	// Volumes has the volumes whose repositories were read, also after a failure.
+	Volumes []VolumeResult `json:"volumes,omitempty"`
+}
+
+// VolumeResult is the outcome of a task for one volume.
+type VolumeResult struct {
+	Name    string         `json:"name"`
+	Backup  string         `json:"backup"`            // id of the backup that was created or read; empty for none
+	Backups []VolumeBackup `json:"backups,omitempty"` // all, newest first
+}
+
+func checkTaskResults(results []VolumeTaskResult) error {
+	for k := range results {
+		r := &results[k]
+		r.Failure = Printable(r.Failure, MaxReasonBytes)
+		if len(r.Volumes) > MaxJobVolumes {
+			return InvalidField("volumeTasks.volumes", "there are %d, at most %d are allowed",
+				len(r.Volumes), MaxJobVolumes)
+		}
+		for _, o := range r.Volumes {
+			malformed := func(b VolumeBackup) bool { return !backupID.MatchString(b.ID) }
+			if len(o.Backups) > MaxListedBackups || slices.ContainsFunc(o.Backups, malformed) {
+				return InvalidField("volumeTasks.volumes.backups", "give at most %d, each with an id of 8 hex digits",
+					MaxListedBackups)
+			}
+			if err := checkBackupID(o.Backup); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,45 @@
+package model
+
+import (
+	"slices"
+	"strings"
+)
+
+// Warning names an effect of a request that its sender may not expect. The request is carried out nevertheless.
+type Warning struct {
+	// Code identifies the effect for programs. Newer servers can have codes that WarningCodes lacks.
+	Code    string `json:"code"`
+	Message string `json:"message"`
+	// Avoid and Acknowledge say how to avoid the effect, and how to have it without the warning.
+	Avoid       string `json:"avoid"`
+	Acknowledge string `json:"acknowledge"`
+}
+
+// The codes of warnings.
+const (
+	// WarnVolumeShared: a volume has more than one writer, or has the data of another app.
+	WarnVolumeShared = "VOLUME_SHARED"
+	// WarnVolumeLeftBehind: a path no longer has the volume or host directory that it had.
+	WarnVolumeLeftBehind = "VOLUME_LEFT_BEHIND"
+	// WarnVolumeHidden: a new mount hides a part of a volume or host directory.
+	WarnVolumeHidden = "VOLUME_HIDDEN"
+	// WarnVolumeNotMigrated: beforeDeploy runs without the separate volumes of the replicas.
+	WarnVolumeNotMigrated = "VOLUME_NOT_MIGRATED"
+	// WarnVolumeAtTmp: replicas stop before their replacements start, only because /tmp is a volume.
+	WarnVolumeAtTmp = "VOLUME_AT_TMP"
+)
+
+// WarningCodes returns the codes that DeployAppInput.Acknowledge accepts.
+func WarningCodes() []string {
+	return []string{WarnVolumeAtTmp, WarnVolumeHidden, WarnVolumeLeftBehind, WarnVolumeNotMigrated, WarnVolumeShared}
+}
+
+func checkWarningCodes(field string, codes []string) error {
+	for _, code := range codes {
+		if !slices.Contains(WarningCodes(), code) {
+			return InvalidField(field, "%.80q is not the code of a warning; use %s",
+				code, strings.Join(WarningCodes(), ", "))
+		}
+	}
+	return nil
+}

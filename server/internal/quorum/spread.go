@@ -1,0 +1,149 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// DefaultMirrorEvery is the usual value of Options.MirrorEvery.
+const DefaultMirrorEvery = 30 * time.Second
+
+// spreading tracks which members have the files of the leader. A new leader first fetches the files that only a member
+// has, because the last leader may have reached that member alone. Only then does the member mirror the leader.
+type spreading struct {
+	mu sync.Mutex
+	to map[ID]*spread
+}
+
+type spread struct {
+	busy, merged bool
+	mirrored     time.Time // zero: it may lack files
+	err          error
+}
+
+func (s *spreading) of(id ID) spread {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if one := s.to[id]; one != nil {
+		return *one
+	}
+	return spread{}
+}
+
+func (s *spreading) edit(id ID, edit func(*spread)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.to == nil {
+		s.to = map[ID]*spread{}
+	}
+	if s.to[id] == nil {
+		s.to[id] = &spread{}
+	}
+	edit(s.to[id])
+}
+
+func (s *spreading) hasAll(id ID) bool { return !s.of(id).mirrored.IsZero() }
+
+// holders returns the other members that store files and answer.
+func (g *Group) holders() []standing {
+	return slices.DeleteFunc(g.standings(), func(s standing) bool {
+		return s.ID == g.self.ID || s.ID.VoteOnly() || !s.answers
+	})
+}
+
+// spreadFiles starts the copies that are due.
+func (g *Group) spreadFiles(r *Leadership) {
+	for _, s := range g.holders() {
+		if now := r.files.of(s.ID); now.busy || time.Since(now.mirrored) < g.MirrorEvery {
+			continue
+		}
+		r.files.edit(s.ID, func(one *spread) { one.busy = true })
+		g.running.Go(func() {
+			defer g.changed.raise()
+			defer r.files.edit(s.ID, func(one *spread) { one.busy = false })
+			if !r.files.of(s.ID).merged {
+				err := g.gatherFiles(r, s.Peer, nil)
+				if r.files.edit(s.ID, func(one *spread) { one.merged, one.err = err == nil, err }); err != nil {
+					return
+				}
+				g.changed.raise()
+			}
+			_ = r.mirror(s.Peer) // recorded
+		})
+	}
+}
+
+// mirror has a member copy the files of this one. It gives up when the member stops answering.
+func (r *Leadership) mirror(p Peer) error {
+	ctx, cancel := context.WithCancel(r)
+	defer cancel()
+	go func() {
+		r.g.Await(ctx, func() bool {
+			return !slices.ContainsFunc(r.g.holders(), func(s standing) bool { return s.ID == p.ID })
+		})
+		cancel()
+	}()
+	began := time.Now()
+	order := mirrorOrder{Needs: r.g.Needs()}
+	// A member of an earlier version deletes what the leader lacks, and verifies nothing. So repair the leader first.
+	err := r.g.gatherFiles(ctx, p, order.Needs)
+	if err == nil {
+		err = r.g.Call(ctx, p, mirrorPath+"?leader="+url.QueryEscape(string(r.g.self.ID)), order, new(bool))
+	}
+	r.files.edit(p.ID, func(one *spread) {
+		if one.mirrored, one.err = began, err; err != nil {
+			one.mirrored = time.Time{}
+		}
+	})
+	return err
+}
+
+// Spread returns once another server has all files of this one. Servers that are away or have a problem are not waited
+// for: if no other works, the files are on one disk until one does.
+func (r *Leadership) Spread(ctx context.Context) error {
+	r.Gathered(ctx)
+	results, asked := make(chan error, mostMembers), 0
+	for _, s := range r.g.standings() {
+		if s.ID == r.g.self.ID || s.ID.VoteOnly() {
+			continue
+		}
+		if !s.answers || s.status.Problem != "" || !r.files.of(s.ID).merged {
+			r.files.edit(s.ID, func(one *spread) { one.mirrored = time.Time{} })
+			continue
+		}
+		asked++
+		go func() { results <- r.mirror(s.Peer) }()
+	}
+	var failed error
+	for range asked {
+		select {
+		case err := <-results:
+			if err == nil {
+				return nil
+			}
+			failed = errors.Join(failed, err)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	if failed != nil {
+		return model.Errorf(model.Unavailable, "no other server has stored the files: %w; try again", failed)
+	}
+	return nil
+}
+
+// Gathered waits until this server has tried to fetch the files of all members that answer.
+func (r *Leadership) Gathered(ctx context.Context) {
+	r.g.Await(ctx, func() bool {
+		return r.Err() != nil || !slices.ContainsFunc(r.g.holders(), func(s standing) bool {
+			one := r.files.of(s.ID)
+			return !one.merged && one.err == nil
+		})
+	})
+}

@@ -15,19 +15,19 @@ type commitHooks struct{ r *Registry }
 func (h commitHooks) Settle(b *state.Batch) {
 	if b.CapacityFreed {
 		b.CapacityFreed = false
-		h.r.placePending(b)
+		h.r.fleet.PlacePending(b)
 	}
 }
 
 // Heard counts a registration or a report as a heartbeat.
 func (h commitHooks) Heard(nodes []model.NodeUID) {
 	for _, uid := range nodes {
-		h.r.heard(uid)
+		h.r.heartbeats.MarkAlive(uid)
 	}
 }
 
 // LastSeen returns the time of a node's last heartbeat since the server started, or zero when there was none.
-func (h commitHooks) LastSeen(uid model.NodeUID) time.Time { return h.r.beats.seen(uid) }
+func (h commitHooks) LastSeen(uid model.NodeUID) time.Time { return h.r.heartbeats.Beats.LastSeen(uid) }
 
 // Reload loads the state from the database again. Keys may have been revoked in the meantime, so it also calls
 // KeysChanged.
@@ -46,31 +46,19 @@ func (h commitHooks) Committed(b *state.Batch) {
 		r.Hub.Publish(b.Changes)
 	}
 	if len(b.Peers) > 0 {
-		r.peers.add(r.peersTag(r.View()), b.Peers)
+		r.network.PeerLog.Add(r.network.PeersTag(r.View()), b.Peers)
 	}
 	if b.KeysChanged() {
 		r.keysChanged()
 	}
 	for _, uid := range b.ForgottenNodes() {
-		r.beats.forget(uid)
-		r.grants.forget(uid)
+		r.heartbeats.ForgetNode(uid)
+		r.volumes.ForgetNode(uid)
 	}
 	for _, id := range b.ForgottenKeys() {
-		r.used.forget(id)
+		r.core.KeyUses.Forget(id)
 	}
-	v := r.View()
-	for uid, n := range b.Nudges {
-		node := v.NodeByUID(uid)
-		if node == nil || !node.Live() || r.agentRequests.nudgeIfMoved(node) {
-			continue
-		}
-		n.UID, n.Secure = uid, node.Secure
-		n.Addr, n.Port, n.Incarnation = node.Addr, node.Port, node.Incarnation
-		select {
-		case r.nudges <- n:
-		default: // the answer to the next heartbeat informs the agent
-		}
-	}
+	r.agentcalls.QueueNudges(b)
 }
 
 func (r *Registry) keysChanged() {

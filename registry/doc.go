@@ -1,6 +1,9 @@
 // Package registry contains the use cases of muster: what each mutation checks and writes, heartbeats, garbage
 // collection and the publish policy. It holds the state in memory and commits every change to the database.
 //
+// The work is done by the areas in internal/, such as fleet, apps and heartbeats. This package connects them, and
+// forwards the released methods in one file for each area. A new area gets one accessor instead.
+//
 // Guarantees: reads come from an immutable snapshot and issue no SQL, except those of the change log and the audit. A
 // mutation becomes visible, and its caller gets the answer, only after the database has committed it. A mutation that
 // returns UNAVAILABLE may have been committed; the caller can repeat it with the same requestId. Each change increases

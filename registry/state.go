@@ -1,6 +1,8 @@
 package registry
 
-import "github.com/muster-cloud/muster/registry/internal/state"
+import (
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
 
 // These types of package state are part of this package's API. Package state documents them.
 type (

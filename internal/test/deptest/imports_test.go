@@ -21,7 +21,7 @@ type layer struct {
 }
 
 // house lists the specific rows before the general ones; arrows point down.
-var house = []layer{
+var house = append(areaLayers(), []layer{
 	{".", []string{"model"}, "only aliases, for programs outside"},
 	{"model", []string{"internal/units", "internal/imageref"}, "the vocabulary needs only parsers, so that everything can stand on it"},
 	{"archive", nil, "what an image is on its way: all who read one check the same"},
@@ -30,7 +30,6 @@ var house = []layer{
 	{"registry/images", []string{"model", "archive", "internal/replace", "internal/oci", "internal/scrub"}, "a leaf like the others, on the format that it keeps"},
 	{"registry/internal/state", []string{"model"}, "the state in memory knows no rules: package registry decides what is written"},
 	{"registry/internal/explain", []string{"model", "registry/internal/state", "internal/naming", "internal/phrase", "internal/imageref"}, "it reads a view and the facts that it is given, and changes nothing"},
-	{"registry", []string{"model", "registry/internal/explain", "registry/internal/series", "registry/internal/state", "registry/internal/rollout", "registry/watch", "registry/scheduler", "registry/liveness", "registry/auth", "internal/naming", "internal/imageref", "internal/agentport"}, "the use cases know their parts, but no technology: what they need is an interface of their own"},
 	{"registry/auth", []string{"model"}, "what both ends of a connection spell the same: the client and the agent use it too"},
 	{"registry/...", []string{"model"}, "leaves never import each other: what two of them need is vocabulary, or the registry's to connect"},
 	{"registration", []string{"model", "internal/textfile", "internal/natsd"}, "a protocol, usable without the registry"},
@@ -91,6 +90,21 @@ var house = []layer{
 	{"internal/volumedir", []string{"model", "internal/replace"}, "it stores ids with directories, and knows neither the server nor instances"},
 	{"internal/test/runner", []string{"internal/test/load", "internal/test/program"}, "it sets the variables that tests read"},
 	{"internal/...", nil, "tools of the repository"},
+}...)
+
+// areaLayers returns the rows of the registry's areas: each may import only the areas before it.
+func areaLayers() (rows []layer) {
+	below := []string{
+		"model", "internal/naming", "internal/imageref", "internal/agentport",
+		"registry/watch", "registry/scheduler", "registry/liveness", "registry/auth",
+		"registry/internal/state", "registry/internal/explain", "registry/internal/series", "registry/internal/rollout",
+	}
+	for area := range strings.FieldsSeq(`controller core network volumes heartbeats access catalog agentcalls fleet
+		discovery apps backups nodesync insight`) {
+		rows = append(rows, layer{"registry/internal/" + area, slices.Clone(below), "an area uses only the areas before it"})
+		below = append(below, "registry/internal/"+area)
+	}
+	return append(rows, layer{"registry", below, "the use cases know their parts, but no technology"})
 }
 
 // ban forbids what a package reaches, however many imports away.

@@ -1,0 +1,61 @@
+package access
+
+import (
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// CollectGarbage deletes expired secrets, and the keys and tokens that are past their retention.
+func (r *Registry) CollectGarbage(v View, w *Writes, now time.Time) {
+	for _, k := range r.endedKeys(v, now) {
+		w.ForgetKey(k, "ended a while ago")
+	}
+	for _, k := range r.endedOverlaps(v, now) {
+		next := k.Clone()
+		next.FormerHash, next.FormerUntil = "", nil
+		w.Key(next, "the previous secret has expired")
+	}
+	for _, t := range r.endedTokens(v, now) {
+		w.ForgetToken(t, "ended a while ago")
+	}
+}
+
+// endedKeys returns the revoked and expired keys whose retention has ended. Sessions, of which there can be many, are
+// retained for a shorter time; the audit still has the sign-ins.
+func (r *Registry) endedKeys(v View, now time.Time) (due []*model.AccessKey) {
+	for k := range v.Keys() {
+		at := k.RevokedAt
+		if at == nil {
+			at = k.ExpiresAt
+		}
+		keep := r.Opts.KeepAudit
+		if k.Parent != "" {
+			keep = min(keep, sessionKept)
+		}
+		if at != nil && now.Sub(*at) >= keep {
+			due = append(due, k)
+		}
+	}
+	return due
+}
+
+// endedOverlaps returns the active keys whose former secret has expired. Deleting that secret is a change, which closes
+// the streams that it opened.
+func (r *Registry) endedOverlaps(v View, now time.Time) (due []*model.AccessKey) {
+	for k := range v.Keys() {
+		if k.FormerUntil != nil && !now.Before(*k.FormerUntil) && k.StatusAt(now) == model.KeyActive {
+			due = append(due, k)
+		}
+	}
+	return due
+}
+
+func (r *Registry) endedTokens(v View, now time.Time) (due []*model.JoinToken) {
+	for t := range v.Tokens() {
+		if now.Sub(t.ExpiresAt) >= r.Opts.KeepAudit {
+			due = append(due, t)
+		}
+	}
+	return due
+}

@@ -1,0 +1,26 @@
+package access
+
+import (
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Short names for the parameters of mutations.
+type (
+	View   = state.View
+	Writes = state.Writes
+)
+
+// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Registry struct {
+	*core.Core
+	heartbeats *heartbeats.Registry
+
+	signIns signIns
+}
+
+// New returns the area. It starts nothing.
+func New(c *core.Core, h *heartbeats.Registry) *Registry {
+	return &Registry{Core: c, heartbeats: h}
+}

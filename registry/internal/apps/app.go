@@ -1,0 +1,229 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// App returns the app with an id, a name in the default project, or a path such as shop/web; nil when there is none.
+func (r *Registry) App(scope state.Scope, id model.AppID) *model.App {
+	return core.FindApp(r.ViewOf(scope), id)
+}
+
+// Apps returns a page of the apps in order of their number.
+func (r *Registry) Apps(scope state.Scope, f *model.AppFilter, page model.PageInput) (*model.AppConnection, error) {
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after, err := core.ParseCursor(page.After, func(key string) bool {
+		return key == string(model.AppIDOf(state.SequenceNumber(key)))
+	})
+	if err != nil {
+		return nil, err
+	}
+	all := state.Where(r.ViewOf(scope).Apps(), f.Matches)
+	past := func(a *model.App) bool { return state.SequenceNumber(string(a.ID)) > state.SequenceNumber(after) }
+	apps, info := core.TakePage(state.Where(all, past), limit, after, func(a *model.App) string { return string(a.ID) })
+	c := &model.AppConnection{Edges: []*model.AppEdge{}, PageInfo: info, Count: func() int { return core.Count(all) }}
+	for _, a := range apps {
+		c.Edges = append(c.Edges, &model.AppEdge{Cursor: core.EdgeCursor(string(a.ID)), Node: a})
+	}
+	return c, nil
+}
+
+// Releases returns the retained releases of an app, newest first.
+func (r *Registry) Releases(a *model.App) []*model.Release {
+	return append([]*model.Release{}, r.View().Releases(a.ID)...)
+}
+
+// ReplicasOf returns the services of an app that are not removed, in order of their replica numbers.
+func (r *Registry) ReplicasOf(a *model.App) []*model.Service {
+	present := func(s *model.Service) bool { return !s.Gone() }
+	all := slices.AppendSeq([]*model.Service{}, state.Where(r.View().ReplicasOf(a.ID), present))
+	slices.SortStableFunc(all, func(a, b *model.Service) int { return a.Replica.Number - b.Replica.Number })
+	return all
+}
+
+// WatchApps streams the changes of the apps that match the filter.
+func (r *Registry) WatchApps(ctx context.Context, f *model.AppFilter, q watch.Request) (<-chan *model.Event, error) {
+	scope := state.ScopeOf(ctx)
+	return r.Hub.Serve(ctx, watch.Spec{
+		Match:    r.ScopedMatch(scope, func(c *model.Change) (bool, bool) { return matchApp(c, f) }),
+		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk { return []state.Walk{v.WalkApps(f.Matches)} }),
+	}, q)
+}
+
+// matchApp does the same as matchNode for apps.
+func matchApp(c *model.Change, f *model.AppFilter) (deliver, left bool) {
+	if c.Kind != model.KindApp {
+		return false, false
+	}
+	now := f.Matches(c.App) && !c.Deleted
+	if now || c.PreviousRevision == 0 {
+		return now, false
+	}
+	before := *c.App
+	before.Status = model.AppStatus(c.PreviousStatus)
+	was := f.Matches(&before)
+	return was, was
+}
+
+// ScaleApp sets the number of replicas. Those with the highest numbers are removed first.
+func (r *Registry) ScaleApp(ctx context.Context, in model.ScaleAppInput) (*model.App, int64, error) {
+	d, err := r.ScaleAppWithWarnings(ctx, in)
+	if err != nil {
+		return nil, 0, err
+	}
+	return d.App, d.Revision, nil
+}
+
+// ScaleAppWithWarnings is ScaleApp that also returns the volumes of the replicas, and the warnings about them.
+func (r *Registry) ScaleAppWithWarnings(ctx context.Context, in model.ScaleAppInput) (*Deployment, error) {
+	if err := model.CheckReplicas(in.Replicas); err != nil {
+		return nil, err
+	}
+	return r.redeploy(ctx, in.ID, "", in, func(v View, w *Writes, a *model.App) (*model.Release, error) {
+		if a.Replicas != in.Replicas {
+			reason := fmt.Sprintf("scaling from %d to %d replicas", a.Replicas, in.Replicas)
+			a.Replicas = in.Replicas
+			r.WriteChangedApp(w, a, reason)
+		}
+		return v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease)), nil
+	})
+}
+
+// StopApp removes all replicas. The app keeps its settings, releases and volumes.
+func (r *Registry) StopApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
+	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
+		if a.Desired == model.WantStopped {
+			return "", nil
+		}
+		a.Desired = model.WantStopped
+		return "a stop was requested", nil
+	})
+}
+
+// StartApp starts the replicas of a stopped app.
+func (r *Registry) StartApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
+	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
+		if a.TargetRelease == 0 {
+			return "", noRelease(a)
+		}
+		if a.Desired == model.WantRunning {
+			return "", nil
+		}
+		a.Desired, a.Baseline = model.WantRunning, 0
+		return "a start was requested", nil
+	})
+}
+
+// RemoveApp removes all replicas, and then the app with its releases. Volumes stay.
+func (r *Registry) RemoveApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
+	if a := r.App(state.ScopeOf(ctx), id); a != nil && a.Desired == model.WantTerminated {
+		return a, a.Revision, nil
+	}
+	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
+		a.Desired = model.WantTerminated
+		return "removal was requested", nil
+	})
+}
+
+// PauseRollout keeps a rollout from replacing further replicas. Replacements that have begun are completed.
+func (r *Registry) PauseRollout(ctx context.Context, id model.AppID) (*model.App, int64, error) {
+	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
+		switch {
+		case !a.RollsOut():
+			return "", model.Errorf(model.Conflict,
+				"no release of %s is being rolled out, so there is nothing to pause", a.Name)
+		case a.Paused:
+			return "", nil
+		}
+		a.Paused = true
+		return fmt.Sprintf("pausing the rollout of release %d", a.TargetRelease), nil
+	})
+}
+
+// ResumeRollout continues a paused rollout.
+func (r *Registry) ResumeRollout(ctx context.Context, id model.AppID) (*model.App, int64, error) {
+	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
+		if !a.Paused {
+			return "", nil
+		}
+		a.Paused = false
+		return fmt.Sprintf("resuming the rollout of release %d", a.TargetRelease), nil
+	})
+}
+
+// changeApp runs a mutation of one app. change modifies a copy and returns the reason; "": nothing has changed.
+func (r *Registry) changeApp(
+	ctx context.Context, id model.AppID, change func(*model.App) (reason string, err error),
+) (*model.App, int64, error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, 0, err
+	}
+	var out *model.App
+	revision, err := r.Mutate(ctx, func(v View, w *Writes) (err error) {
+		if out, err = ChangeableApp(v, id); err != nil {
+			return err
+		}
+		next := out.Clone()
+		reason, err := change(next)
+		if reason != "" && err == nil {
+			r.WriteChangedApp(w, next, reason)
+			out = next
+		}
+		return err
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return out, revision, nil
+}
+
+// ChangeableApp returns an app that is not being removed.
+func ChangeableApp(v View, id model.AppID) (*model.App, error) {
+	switch a := core.FindApp(v, id); {
+	case a == nil:
+		return nil, model.Errorf(model.NotFound,
+			"there is no app %.120q: see the list of apps", model.Redacted(string(id)))
+	case a.Desired == model.WantTerminated:
+		return nil, beingRemoved(a)
+	default:
+		return a, nil
+	}
+}
+
+// WriteChangedApp writes an app that a user has changed. Its status shows that there is work until reconcileApps has
+// examined it.
+func (r *Registry) WriteChangedApp(w *Writes, a *model.App, reason string) {
+	a.Status, a.StatusReason, a.ProgressAt = model.AppDeploying, reason, state.Stamp(r.Opts.Now())
+	switch a.Desired {
+	case model.WantTerminated:
+		a.Status = model.AppRemoving
+	case model.WantStopped:
+		a.Status = model.AppStopping
+		w.Then(func(v View, w *Writes) error { // at once, so that a deployment that follows cannot undo the stop
+			for s := range v.ReplicasOf(a.ID) {
+				r.fleet.BeginRemoval(v, w, s, "its app is being stopped")
+			}
+			return nil
+		})
+	}
+	w.App(a, reason)
+}
+
+func beingRemoved(a *model.App) error {
+	return model.Errorf(model.Conflict, "app %s is being removed: deploy it again when it is gone", a.Name)
+}
+
+func noRelease(a *model.App) error {
+	return model.Errorf(model.Conflict, "no release of %s has ever run: see its history, and deploy again", a.Name)
+}

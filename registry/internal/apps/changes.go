@@ -1,0 +1,185 @@
+package apps
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// setting is a field of an app or a release as text.
+type setting struct{ field, text string }
+
+// differences compares two lists of the same fields. before is nil for a new app.
+func differences(before, after []setting) (changes []model.FieldChange) {
+	for i, s := range after {
+		from := ""
+		if before != nil {
+			from = before[i].text
+		}
+		if from != s.text {
+			changes = append(changes, model.FieldChange{Field: s.field, From: from, To: s.text})
+		}
+	}
+	return changes
+}
+
+// appChanges returns the changed settings that are not part of a release.
+func appChanges(before, after *model.App) []model.FieldChange {
+	list := func(a *model.App) []setting {
+		if a == nil {
+			return nil
+		}
+		b := a.Backup
+		return []setting{
+			{"replicas", strconv.Itoa(a.Replicas)},
+			{"surge", strconv.Itoa(a.Rollout.Surge)},
+			{"unavailable", strconv.Itoa(a.Rollout.Unavailable)},
+			{"deadline", a.Rollout.Deadline.String()},
+			{"backupEvery", givenText(b.BackupEvery)},
+			{"backupKeep", givenText(b.BackupKeep)},
+			{"backupKeepDays", givenText(b.BackupKeepDays)},
+			{"backupPause", givenText(b.BackupPause)},
+			{"beforeBackup", core.JoinFunc(b.BeforeBackup, " ", core.QuoteWord)},
+			{"afterBackup", core.JoinFunc(b.AfterBackup, " ", core.QuoteWord)},
+			{"verifyEvery", givenText(b.VerifyEvery)},
+		}
+	}
+	changes := differences(list(before), list(after))
+	if before != nil && before.Desired != after.Desired {
+		changes = append(changes,
+			model.FieldChange{Field: "desired", From: string(before.Desired), To: string(after.Desired)})
+	}
+	return changes
+}
+
+// releaseChanges returns everything in which the replicas of two releases differ. It says that a variable changes,
+// never what its value is. before has no number for a new app.
+func releaseChanges(before, after *model.Release) []model.FieldChange {
+	var was []setting
+	if before.Number != 0 {
+		was = releaseSettings(before)
+	}
+	changes := differences(was, releaseSettings(after))
+	names := slices.Concat(before.EnvNames, after.EnvNames)
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		old, had := before.Env[name]
+		value, has := after.Env[name]
+		change := model.FieldChange{Field: "env." + name}
+		switch {
+		case !had:
+			change.To = "(a value)"
+		case !has:
+			change.From = "(a value)"
+		case old != value:
+			change.From, change.To = "(a value)", "(another value)"
+		default:
+			continue
+		}
+		changes = append(changes, change)
+	}
+	return changes
+}
+
+func releaseSettings(r *model.Release) []setting {
+	s := &r.Spec
+	node := ""
+	if s.NodeID != nil {
+		node = *s.NodeID
+	}
+	return []setting{
+		{"image", imageText(r)},
+		{"deployUrl", s.DeployURL},
+		{"sha256", s.SHA256},
+		{"command", core.JoinFunc(s.Command, " ", core.QuoteWord)},
+		{"beforeDeploy", core.JoinFunc(r.BeforeDeploy, " ", core.QuoteWord)},
+		{"user", s.User},
+		{"dir", s.Dir},
+		{"stopSignal", s.StopSignal},
+		{"cpuLimit", keyValues(s.CPULimit)},
+		{"memLimitMb", keyValues(s.MemLimitMB)},
+		{"diskLimitMb", keyValues(s.DiskLimitMB)},
+		{"volumes", core.JoinFunc(s.Volumes, "; ", keyValues)},
+		{"temporaryVolumes", core.JoinFunc(r.TemporaryVolumes, " ", core.QuoteWord)},
+		{"capabilities", strings.Join(s.Capabilities, ", ")},
+		{"labels", mapText(s.Labels)},
+		{"nodeId", node},
+		{"nodeSelector", mapText(s.NodeSelector)},
+		{"exclusive", keyValues(r.Exclusive)},
+		{"onePerNode", keyValues(r.OnePerNode)},
+		{"port", keyValues(s.Port)},
+		{"publish", keyValues(s.Publish)},
+		{"checks", core.JoinFunc(s.Checks, "; ", keyValues)},
+		{"restart", keyValues(s.Restart)},
+		{"registerWhenStable", core.JoinFunc(s.RegisterWhenStable, "; ", keyValues)},
+		{"requireReachable", keyValues(s.RequireReachable)},
+		{"stableFor", s.StableFor.String()},
+		{"drainFor", s.DrainFor.String()},
+	}
+}
+
+// givenText returns a setting as text, or "" if it has its default.
+func givenText[T any](setting *T) string {
+	if setting == nil {
+		return ""
+	}
+	return fmt.Sprint(*setting)
+}
+
+// imageText returns the image of a release with the beginning of its digest.
+func imageText(r *model.Release) string {
+	if digits, ok := strings.CutPrefix(r.ImageDigest, "sha256:"); ok {
+		return fmt.Sprintf("%s (%.12s)", r.Spec.Image, digits)
+	}
+	return r.Spec.Image
+}
+
+func mapText(m model.Map) string {
+	return core.JoinFunc(slices.Sorted(maps.Keys(m)), " ", func(key string) string {
+		return core.QuoteWord(key) + "=" + core.QuoteWord(m[key])
+	})
+}
+
+// keyValues returns a value as text, a struct as key=value pairs without its zero fields. Zero is "".
+func keyValues[T any](value T) string { return valueText(reflect.ValueOf(value)) }
+
+func valueText(v reflect.Value) string {
+	if v.IsZero() {
+		return ""
+	}
+	switch value := v.Interface().(type) {
+	case time.Duration:
+		return value.String()
+	case model.Map:
+		return mapText(value)
+	case []string:
+		return core.QuoteWord(core.JoinFunc(value, " ", core.QuoteWord))
+	}
+	switch v.Kind() {
+	case reflect.Pointer:
+		return valueText(v.Elem())
+	case reflect.Struct:
+		var pairs []string
+		for field, value := range v.Fields() {
+			if text := valueText(value); text != "" {
+				pairs = append(pairs, core.InputName(field)+"="+text)
+			}
+		}
+		return strings.Join(pairs, " ")
+	}
+	return core.QuoteWord(fmt.Sprint(v.Interface()))
+}
+
+func sameJSON(a, b any) bool {
+	x, _ := json.Marshal(a) // cannot fail for settings
+	y, _ := json.Marshal(b)
+	return string(x) == string(y)
+}

@@ -1,0 +1,255 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// Deployment is the result of a mutation that may begin a rollout.
+type Deployment struct {
+	App      *model.App
+	Release  *model.Release // to be rolled out; it may run already
+	Changes  []model.FieldChange
+	Revision int64
+	Volumes  []model.PlannedVolume
+	Warnings []model.Warning
+}
+
+// DeployApp creates an app or changes it. If what replicas run has changed, it creates a release and returns while that
+// is rolled out. A rollout in progress is superseded. A repeated requestId returns the app and the release in their
+// present state.
+func (r *Registry) DeployApp(ctx context.Context, in model.DeployAppInput) (*Deployment, error) {
+	if err := r.checkDeployment(ctx, &in); err != nil {
+		return nil, err
+	}
+	request := r.NewRequest(model.PrincipalOf(ctx), in.RequestID, in)
+	if earlier, err := request.EarlierResult(r.View()); earlier == "" && err == nil {
+		if err := r.provideFiles(ctx, &in); err != nil {
+			return nil, err
+		}
+	}
+	return r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
+		return r.deployApp(v, w, &in, model.PrincipalOf(ctx).Actor().Name)
+	})
+}
+
+func (r *Registry) checkDeployment(ctx context.Context, in *model.DeployAppInput) error {
+	if err := cmp.Or(core.RequireWholeCluster(ctx), in.Validate()); err != nil {
+		return err
+	}
+	return r.fleet.CheckTTLs(in.RegisterWhenStable)
+}
+
+// provideFiles pulls the image that a deployment names if the cluster lacks it, and retains its upload.
+func (r *Registry) provideFiles(ctx context.Context, in *model.DeployAppInput) error {
+	if in.Image != nil {
+		if err := r.catalog.ProvideImage(ctx, &model.LaunchInstanceInput{Image: *in.Image}); err != nil {
+			return err
+		}
+	}
+	if in.DeployURL == nil {
+		return nil
+	}
+	return r.catalog.RetainUpload(*in.DeployURL)
+}
+
+// rollOut commits a deployment, at most once per requestId.
+func (r *Registry) rollOut(
+	ctx context.Context, request *core.Request, deploy func(View, *Writes) (*Deployment, error),
+) (*Deployment, error) {
+	var out *Deployment
+	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+		earlier, err := request.EarlierResult(v)
+		if err != nil {
+			return err
+		}
+		if earlier != "" {
+			release := v.ReleaseByID(earlier)
+			if release == nil {
+				return model.Errorf(model.NotFound,
+					"the release %s that this requestId deployed was deleted a while ago: use a new requestId", earlier)
+			}
+			out = &Deployment{App: v.App(release.AppID), Release: release}
+			return nil
+		}
+		if out, err = deploy(v, w); err == nil {
+			request.Record(w, out.Release.ID)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	out.Revision, out.Changes = revision, append([]model.FieldChange{}, out.Changes...)
+	return out, nil
+}
+
+// deployApp merges an input into an app.
+func (r *Registry) deployApp(v View, w *Writes, in *model.DeployAppInput, actor string) (*Deployment, error) {
+	before := v.AppAt(model.AppPath(in.Project, in.Name))
+	a := &model.App{
+		ID: model.AppIDOf(v.Meta().Sequences[model.AppSequence] + 1), Name: in.Name, Replicas: 1,
+		Project: cmp.Or(in.Project, model.DefaultProject), CreatedAt: state.Stamp(r.Opts.Now()),
+		DefaultsVersion: model.CurrentDefaults,
+	}
+	base := &model.Release{}
+	if before != nil {
+		if a = before.Clone(); a.Desired == model.WantTerminated {
+			return nil, beingRemoved(a)
+		}
+		base = v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
+	}
+	if before == nil && in.Image == nil && in.DeployURL == nil && in.Command == nil {
+		return nil, model.InvalidField("command", "there is no app %s yet, and nothing says what it should run; "+
+			"give an image, files or a command, or see the list of apps", model.AppPath(in.Project, in.Name))
+	}
+	release, err := r.merge(v, a, base, in)
+	if err != nil {
+		return nil, err
+	}
+	a.Desired = model.WantRunning
+	changes := releaseChanges(base, release)
+	out := &Deployment{App: a, Release: release, Changes: append(appChanges(before, a), changes...)}
+	isNew := len(changes) > 0 || a.TargetRelease == 0
+	release.Prepared = !isNew && base.Prepared
+	review := volumes.ReviewChange(v, before, a, release)
+	if review.Refusal != nil {
+		return nil, review.Refusal
+	}
+	out.Volumes, out.Warnings = review.Volumes, review.WarningsExcept(in.Acknowledge)
+	if isNew {
+		r.addRelease(v, w, a, release, actor)
+		r.WriteChangedApp(w, a, fmt.Sprintf("rolling out release %d", release.Number))
+		return out, nil
+	}
+	out.Release = base
+	if !sameJSON(base.Settings, release.Settings) { // such as a default that is now given, and so outlasts the image
+		out.Release = base.Clone()
+		out.Release.Settings = release.Settings
+		w.Release(out.Release, "deployed again")
+	}
+	if len(out.Changes) > 0 || !sameJSON(before.Requested, a.Requested) {
+		r.WriteChangedApp(w, a, "its settings were changed")
+	}
+	return out, nil
+}
+
+// merge applies the input to a, and returns the release that results from base and the input.
+func (r *Registry) merge(
+	v View, a *model.App, base *model.Release, in *model.DeployAppInput,
+) (*model.Release, error) {
+	settings, requested, env := in.Onto(base.Settings, a.Requested, base.Env)
+	image := base.Image()
+	if in.Image != nil || settings.Image == nil { // otherwise the image stays pinned
+		launch := model.LaunchInstanceInput{Image: model.DefaultImage}
+		if settings.Image != nil {
+			launch.Image = *settings.Image
+		}
+		if image = r.catalog.FindImage(v, launch.Image); image == nil {
+			if err := catalog.CheckImage(v, &launch); err != nil {
+				return nil, err
+			}
+		}
+	}
+	release, err := model.NewRelease(a, settings, env, image)
+	if err != nil {
+		return nil, err
+	}
+	if in.DeployURL == nil && release.Spec.DeployURL != "" { // the download stays pinned too
+		release.Spec.SHA256 = cmp.Or(release.Spec.SHA256, base.Spec.SHA256)
+	}
+	if (release.KeepsData() && !base.KeepsData() || release.Exclusive && !base.Exclusive) && in.Surge == nil {
+		requested.Surge = nil // it was not chosen for replicas that must not run twice
+		if in.Unavailable == nil && requested.Unavailable != nil && *requested.Unavailable == 0 {
+			requested.Unavailable = nil
+		}
+	}
+	if a.Backup = in.BackupOnto(a.Backup); in.BackupEvery != nil && *in.BackupEvery > 0 && !release.HasVolumes() {
+		return nil, model.InvalidField("backupEvery",
+			"the app has no volume to back up; host directories do not count")
+	}
+	if in.Replicas != nil {
+		a.Replicas = *in.Replicas
+	} else if in.Replace {
+		a.Replicas = 1
+	}
+	a.Requested, a.Rollout = requested, requested.For(release)
+	return release, cmp.Or(requested.Check(release), r.checkRelease(v, release))
+}
+
+// checkRelease refuses a release whose replicas could never be launched.
+func (r *Registry) checkRelease(v View, release *model.Release) error {
+	in := release.Replica(1)
+	launch := in.Launch()
+	if launch.NodeID != nil && v.LiveNode(*launch.NodeID) == nil {
+		return &model.Error{Code: model.NotFound, Field: "nodeId", Message: core.NodeNotFound(*launch.NodeID).Message}
+	}
+	if err := catalog.CheckEnvNames(release.EnvNames, release.Image()); err != nil {
+		return err
+	}
+	i := r.fleet.NewInstance(v, &launch)
+	if verdict := r.fleet.ChooseNode(v, fleet.RequestedSize(i)); verdict.Never {
+		return fleet.NoCapacityError(i, verdict)
+	}
+	return nil
+}
+
+// addRelease numbers a release, makes it the target of a, and deletes the releases that are no longer retained.
+func (r *Registry) addRelease(v View, w *Writes, a *model.App, release *model.Release, actor string) {
+	a.LatestRelease++
+	release.ID, release.AppID, release.Number = model.ReleaseID(a.ID, a.LatestRelease), a.ID, a.LatestRelease
+	release.Actor, release.CreatedAt = actor, state.Stamp(r.Opts.Now())
+	release.Prepared = release.Prepared || len(release.BeforeDeploy) == 0
+	superseded := a.TargetRelease
+	r.setTargetRelease(v, w, a, release, fmt.Sprintf("release %d was deployed", release.Number))
+	used := map[int]bool{superseded: true, a.CurrentRelease: true, a.PreviousRelease: true}
+	for s := range v.ReplicasOf(a.ID) {
+		used[s.Replica.Release] = used[s.Replica.Release] || !s.Gone()
+	}
+	for _, old := range v.Releases(a.ID) {
+		if old.Number <= release.Number-model.KeptReleases && !used[old.Number] {
+			w.ForgetRelease(old, "newer releases are retained instead")
+		}
+	}
+}
+
+// setTargetRelease makes a release, which must be a copy, the target of a. cause is the reason of a rollout that this
+// supersedes.
+func (r *Registry) setTargetRelease(v View, w *Writes, a *model.App, release *model.Release, cause string) {
+	if a.RollsOut() {
+		old := v.Release(a.ID, a.TargetRelease).Clone()
+		old.Status, old.StatusReason = model.ReleaseSuperseded, cause+" before this rollout completed"
+		w.Release(old, old.StatusReason)
+	} else if a.Status != model.AppDeploying { // otherwise a replica may be missing for a moment
+		a.Baseline = 0
+	}
+	if a.Baseline = max(a.Baseline, placedReplicas(v, a)); a.Status == model.AppStopping {
+		a.Baseline = 0
+	}
+	a.TargetRelease, a.Paused, a.Rollout = release.Number, false, a.Requested.For(release)
+	a.UpdatedReplicas = 0 // until reconcileApps counts them
+	if a.RollsOut() {
+		release.Status, release.StatusReason, release.Output = model.ReleaseRollingOut, "", ""
+		w.Release(release, cause)
+	}
+}
+
+// placedReplicas returns how many replica numbers have an instance on a healthy node.
+func placedReplicas(v View, a *model.App) int {
+	numbers := map[int]bool{}
+	for s := range v.ReplicasOf(a.ID) {
+		n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID)))
+		if s.Replica.Number > 0 && !s.Gone() && n != nil && n.Status == model.Healthy {
+			numbers[s.Replica.Number] = true
+		}
+	}
+	return min(len(numbers), a.Replicas)
+}

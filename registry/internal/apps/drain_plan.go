@@ -1,0 +1,112 @@
+package apps
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// PlanDrain returns what a drain would do with each instance that runs on a node. It changes nothing.
+func (r *Registry) PlanDrain(ctx context.Context, id string) ([]*model.Move, error) {
+	if err := model.CheckID("id", id); err != nil {
+		return nil, err
+	}
+	seen := r.fleet.Node(state.ScopeOf(ctx), id)
+	if seen == nil {
+		return nil, core.NodeNotFound(id)
+	}
+	moves := []*model.Move{}
+	err := r.Commits.Try(func(v View, w *Writes) error {
+		cordoned := seen.Clone()
+		if cordoned.Schedulable = false; v.LiveNode(string(seen.UID)) == nil {
+			return core.NodeNotFound(id)
+		}
+		w.Node(cordoned, "planned")
+		placers := map[model.AppID]*Placer{}
+		for i := range v.InstancesOn(seen.UID) {
+			s := core.ReplicaIn(v, i)
+			if !i.Reserved || i.Status == model.Unknown || s != nil && core.IsEnding(s, i) {
+				continue
+			}
+			m := &model.Move{Instance: i.ID, Name: i.Name, Action: model.MoveStay, Reason: "it belongs to no app"}
+			if moves = append(moves, m); s == nil {
+				continue
+			}
+			a := v.App(s.Replica.AppID)
+			if placers[a.ID] == nil {
+				placers[a.ID] = r.NewPlacer(v, a)
+			}
+			w.Then(func(v View, w *Writes) error { return placers[a.ID].planMove(v, w, s, m) })
+		}
+		return nil
+	})
+	if !state.ScopeOf(ctx).All() { // such a key sees neither apps nor all nodes
+		for _, m := range moves {
+			m.App, m.Node, m.Reason = "", "", ""
+		}
+	}
+	return moves, err
+}
+
+// planMove starts the replacement of a replica on a drained node, and records the outcome in out.
+func (p *Placer) planMove(v View, w *Writes, s *model.Service, out *model.Move) error {
+	a, release := p.app, v.Release(p.app.ID, s.Replica.Release)
+	out.App = model.AppPath(a.Project, a.Name)
+	switch {
+	case s.Replica.Number == 0:
+		out.Reason = "it runs the beforeDeploy of its app, and ends by itself"
+	case release.HasVolumes():
+		out.Reason = "its volume is on this node"
+	case release.Tied():
+		out.Reason = "it writes to a directory of this node"
+	case release.Spec.NodeID != nil:
+		out.Reason = "its app may run only on this node; see --reset node of muster deploy"
+	case a.TargetRelease == 0:
+		out.Reason = "its app has no release that works"
+	default:
+		n, refusal := p.start(v, w, v.Release(a.ID, a.TargetRelease), s.Replica.Number)
+		if n == nil {
+			out.Reason = "no other node fits: " + refusal
+			return errors.New(refusal)
+		}
+		if out.Action, out.Node, out.Reason = model.MoveReplica, n.ID, ""; a.Rollout.Surge == 0 {
+			out.Action = model.MoveStopFirst
+		}
+	}
+	return nil
+}
+
+// RetireNode is RemoveNode that first drains the replicas of a HEALTHY node. The returned node is then not removed yet,
+// and UncordonNode cancels the removal. CONFLICT: a replica cannot move.
+func (r *Registry) RetireNode(ctx context.Context, id string) (*model.Node, int64, error) {
+	moves, err := r.PlanDrain(ctx, id)
+	if err != nil {
+		return nil, 0, err
+	}
+	return r.fleet.ChangeNode(ctx, id, func(v View, w *Writes, n *model.Node) (*model.Node, error) {
+		var stuck []string
+		for _, m := range moves {
+			if i := v.Instance(m.Instance); i != nil && core.ReplicaIn(v, i) != nil && m.Action == model.MoveStay {
+				stuck = append(stuck, strings.TrimSuffix(m.Name+": "+m.Reason, ": "))
+			}
+		}
+		replicas := func(i *model.Instance) bool { return i.Reserved && core.ReplicaIn(v, i) != nil }
+		name := model.PrincipalOf(ctx).Name
+		switch {
+		case n.Status != model.Healthy || core.Count(state.Where(v.InstancesOn(n.UID), replicas)) == 0:
+			return r.heartbeats.TakeNodeOut(v, w, n, model.Removed, "removed by "+name), nil
+		case len(stuck) > 0:
+			return nil, model.Errorf(model.Conflict, "not all replicas of %s can move (%s): see muster node drain "+
+				"%[1]s --plan, or remove the node at once with --force",
+				n.ID, strings.Join(stuck[:min(len(stuck), 3)], "; "))
+		}
+		after := n.Clone()
+		after.Schedulable, after.Drain = false, &model.Drain{Since: state.Stamp(r.Opts.Now()), Removes: true}
+		w.Node(after, name+" removes it when its replicas have moved")
+		return after, nil
+	})
+}

@@ -1,0 +1,136 @@
+package apps
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// PlanApp returns what DeployApp would do. It runs the deployment and the placement of each replica on a copy of the
+// state. Its only effect is to pull an image that the cluster lacks. An upload does not have to exist yet.
+func (r *Registry) PlanApp(ctx context.Context, in model.DeployAppInput) (*model.AppPlan, error) {
+	if err := r.checkDeployment(ctx, &in); err != nil {
+		return nil, err
+	}
+	files := in
+	files.DeployURL = nil
+	if err := r.provideFiles(ctx, &files); err != nil {
+		return nil, err
+	}
+	plan := &model.AppPlan{Changes: []model.FieldChange{}, Placements: []model.Placement{}}
+	err := r.Commits.Try(func(v View, w *Writes) error {
+		before := v.AppAt(model.AppPath(in.Project, in.Name))
+		d, err := r.deployApp(v, w, &in, "")
+		if err != nil {
+			return err
+		}
+		plan.Creates, plan.Changes = before == nil, append(plan.Changes, d.Changes...)
+		if before == nil || d.Release.Number > before.LatestRelease {
+			plan.Release = d.Release.Number
+		}
+		plan.Volumes, plan.Warnings = d.Volumes, d.Warnings
+		r.planReplicas(v, w, d, plan)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return plan, nil
+}
+
+// planReplicas replaces the replicas in the order of a rollout, as if each new one became ready and each old one ended
+// at once.
+func (r *Registry) planReplicas(v View, w *Writes, d *Deployment, plan *model.AppPlan) {
+	a, have := d.App, map[int][]*model.Service{}
+	highest := a.Replicas
+	for s := range v.ReplicasOf(a.ID) {
+		if n := s.Replica.Number; n > 0 && !s.Gone() {
+			have[n], highest = append(have[n], s), max(highest, n)
+		}
+	}
+	placer := r.NewPlacer(v, a)
+	plan.Placements = make([]model.Placement, highest)
+	var missing, outdated []int
+	for number := highest; number > 0; number-- {
+		p := &plan.Placements[number-1]
+		*p = model.Placement{Replica: model.ReplicaName(a.Name, number), Action: model.StartReplica}
+		for _, s := range have[number] {
+			switch n := v.NodeByUID(v.AnyInstance(s.InstanceID).NodeUID); {
+			case s.Desired != model.WantRunning || n == nil:
+			case number > a.Replicas:
+				p.Action, p.Node = model.RemoveReplica, n.ID
+			case s.Replica.Release == d.Release.Number:
+				p.Action, p.Node = model.KeepReplica, n.ID
+			case p.Action != model.KeepReplica:
+				p.Action = model.ReplaceReplica
+			}
+		}
+		switch {
+		case number > a.Replicas:
+			p.Action = model.RemoveReplica
+			r.pretendEnded(w, have[number])
+		case p.Action == model.StartReplica:
+			missing = append([]int{number}, missing...)
+		case p.Action == model.ReplaceReplica:
+			outdated = append([]int{number}, outdated...)
+		}
+	}
+	for _, number := range append(missing, outdated...) {
+		placer.plan(w, d.Release, number, have[number], &plan.Placements[number-1])
+	}
+}
+
+// plan starts a replica in place of old ones, and records the outcome in out.
+func (p *Placer) plan(w *Writes, release *model.Release, number int, old []*model.Service, out *model.Placement) {
+	r, replaces, settings := p.r, out.Action == model.ReplaceReplica, p.app.Rollout
+	start := func(v View, w *Writes) error {
+		n, refusal := p.start(v, w, release, number)
+		if out.Reason = strings.TrimPrefix(refusal, notRoom); n == nil {
+			return errors.New(refusal)
+		}
+		out.Node = n.ID
+		return nil
+	}
+	w.Then(func(v View, w *Writes) error {
+		if replaces && settings.Surge > 0 && start(v, w) == nil {
+			r.pretendEnded(w, old)
+			return nil
+		}
+		if replaces {
+			runs := slices.IndexFunc(old, func(s *model.Service) bool { return s.Desired == model.WantRunning })
+			if refusal := p.refuseInstead(v, release, old[runs]); refusal != "" {
+				out.Action, out.Reason = model.WaitForRoom, refusal
+				return nil
+			}
+			if settings.Unavailable == 0 {
+				out.Action, out.Reason = model.WaitForRoom, out.Reason+stopFirstAdvice(p.app)
+				return nil
+			}
+			out.Action = model.RestartReplica
+		}
+		r.pretendEnded(w, old)
+		w.Then(func(v View, w *Writes) error {
+			err := start(v, w)
+			if err != nil {
+				out.Action = model.WaitForRoom
+			}
+			return err
+		})
+		return nil
+	})
+}
+
+// pretendEnded terminates the instances of services as if their nodes had confirmed it.
+func (r *Registry) pretendEnded(w *Writes, services []*model.Service) {
+	w.Then(func(v View, w *Writes) error {
+		for _, s := range services {
+			next := v.AnyInstance(s.InstanceID).Clone()
+			r.heartbeats.MarkTerminated(next, "planned")
+			w.Instance(next, next.StatusReason)
+		}
+		return nil
+	})
+}

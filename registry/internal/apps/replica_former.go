@@ -1,0 +1,43 @@
+package apps
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// formerReplica returns why a new replica that must not run twice has to wait, or "". After the server was restored
+// from a backup, or a node has joined again, its predecessor may run as an instance that belongs to no app.
+func (r *Registry) formerReplica(v View, release *model.Release, i *model.Instance) string {
+	if !release.KeepsData() && !release.Exclusive {
+		return ""
+	}
+	for other := range v.InstancesNamed(i.Name) {
+		shares := slices.ContainsFunc(other.Volumes, func(m model.VolumeMount) bool {
+			return slices.Contains(i.Volumes, m) && !volumes.IsSetAside(v, other.NodeUID, m.Name)
+		})
+		conflicts := shares || release.Exclusive && other.Status == model.Unknown
+		if conflicts && other.Reserved && core.ReplicaIn(v, other) == nil {
+			return fmt.Sprintf("instance %s has its name, and may be a former replica. To let the app take over, run "+
+				"muster instance terminate %[1]s", other.ID)
+		}
+	}
+	if !v.Holds(model.Restored) {
+		return ""
+	}
+	if i.Lease > 0 && time.Since(r.heartbeats.Leases.Opened) < heartbeats.LeaseWithMargin(i.Lease) {
+		return "the server was restored from a backup, so the leases of former replicas have to expire"
+	}
+	for n := range v.LiveNodes() {
+		if i.Lease == 0 && r.heartbeats.Beats.OwesReport(n.UID) {
+			return fmt.Sprintf("the server was restored from a backup, and node %s, which has not reported since, may "+
+				"run a former replica", n.ID)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,186 @@
+package apps
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/rollout"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// restartDelay is the time between the end of a replica and its replacement. It slows a replica that cannot start.
+const restartDelay = 10 * time.Second
+
+// observedApp is an app with its replicas at one moment.
+type observedApp struct {
+	app            *model.App
+	target         *model.Release // nil: none
+	state          rollout.App
+	services       map[string]*model.Service // by id
+	failures       map[string]string         // why a replica has failed, by id
+	refusals       map[int]string            // why a replica has no room, by number
+	expired        []*model.Instance         // of removed replicas whose lease has expired
+	placer         *Placer                   // nil until it is needed
+	stopFirstHelps bool                      // a replacement without room would fit after the end of its predecessor
+	due            time.Duration             // until the passing of time alone changes the state; 0: never
+}
+
+// observeApp translates the state of the registry into the input of rollout.Next.
+func (r *Registry) observeApp(v View, a *model.App) *observedApp {
+	o := &observedApp{
+		app: a, target: v.Release(a.ID, a.TargetRelease),
+		services: map[string]*model.Service{}, failures: map[string]string{}, refusals: map[int]string{},
+		state: rollout.App{
+			Replicas: a.Replicas, Stopped: a.Desired != model.WantRunning, Paused: a.Paused,
+			Target: a.TargetRelease, Current: a.CurrentRelease, Baseline: a.Baseline,
+			Surge: a.Rollout.Surge, Unavailable: a.Rollout.Unavailable,
+			NoRoom: map[int]bool{}, NoRoomInstead: map[int]bool{},
+		},
+	}
+	o.state.Prepared = o.target == nil || o.target.Prepared
+	for _, release := range []*model.Release{o.target, v.Release(a.ID, a.CurrentRelease)} {
+		if release != nil && release.Exclusive {
+			o.state.Exclusive, o.state.Surge, o.state.Unavailable = true, 0, max(a.Rollout.Unavailable, 1)
+		}
+	}
+	r.Stopwatches.Observe(a.ID, func(l *core.Laps) {
+		counts := a.RollsOut() && !a.Paused && !volumes.IsRecovering(v, a)
+		o.state.Overdue = counts && l.Elapsed(string(a.ID), a.ProgressAt, a.Rollout.Deadline)
+		for s := range v.ReplicasOf(a.ID) {
+			i := v.AnyInstance(s.InstanceID)
+			if i == nil || i.Status == model.Terminated && i.Lease == 0 {
+				continue
+			}
+			replica := observeReplica(v, s, i, l)
+			if !replica.Ending {
+				r.observeNode(v, o, s, &replica, l)
+			} else if r.heartbeats.HasExpiredLease(s, i, l) {
+				o.expired = append(o.expired, i)
+			}
+			if why := ReplicaFailure(s, i); why != "" && !replica.Ending {
+				replica.Failed, o.failures[replica.ID] = true, why
+			}
+			o.services[replica.ID], o.state.Have = s, append(o.state.Have, replica)
+		}
+		o.due = l.Next
+	})
+	return o
+}
+
+func observeReplica(v View, s *model.Service, i *model.Instance, l *core.Laps) rollout.Replica {
+	n := v.NodeByUID(i.NodeUID)
+	out := rollout.Replica{
+		ID: string(s.ID), Number: s.Replica.Number, Release: s.Replica.Release, Serving: s.Replica.Serving,
+		Ending: core.IsEnding(s, i), Unreachable: n == nil || n.Status != model.Healthy,
+	}
+	if out.Ending {
+		release := v.Release(s.Replica.AppID, out.Release)
+		out.Fenced = i.Lease == 0 && (s.Replica.Abandoned || release == nil || release.Leased())
+		return out
+	}
+	if out.Number == 0 {
+		out.Done, out.Abandoned = succeeded(s), v.Release(s.Replica.AppID, out.Release).Status == model.ReleaseFailed
+	}
+	if since, ended := endOf(s, i); ended {
+		out.Dead = i.StatusReason == model.LeaseExpired || l.Elapsed(string(i.ID), since, restartDelay)
+	}
+	if out.Number == 0 || discovery.WhyUnhealthy(v, s) != "" || i.Desired != model.WantRunning {
+		return out
+	}
+	// A node that has not reported to this server yet may know of a crash.
+	if !out.Serving && v.Allocation(n.UID).ReportSequence > 0 {
+		out.Stable = l.Elapsed(out.ID, HealthySince(s), s.StableFor)
+	}
+	out.Ready = discovery.WhyUnstable(v, s) == "" && (v.HasEntries(s.ID) || len(s.RegisterWhenStable) == 0)
+	return out
+}
+
+// observeNode records what the state of its node means for a replica that is not being removed.
+func (r *Registry) observeNode(v View, o *observedApp, s *model.Service, out *rollout.Replica, l *core.Laps) {
+	i, release := v.AnyInstance(s.InstanceID), v.Release(s.Replica.AppID, s.Replica.Release)
+	n := v.NodeByUID(i.NodeUID)
+	switch {
+	case n == nil || n.Status == model.Removed:
+		out.Dead = true
+	case out.Number == 0:
+		out.Dead = out.Dead || n.Status == model.Pruned
+	case release.Tied():
+	case n.Status == model.Healthy:
+		out.Move = n.Drain != nil
+	case v.Holds(model.Brake) || v.Holds(model.ExpiryPostponed): // the time counts again afterwards
+	default:
+		lost := n.Status == model.Pruned || l.Elapsed(string(n.UID), n.StatusSince, r.Opts.ReplaceAfter)
+		if o.state.Exclusive {
+			out.Dead = out.Dead || lost && i.Lease > 0 && r.heartbeats.Leases.HasExpired(i)
+		} else {
+			out.Move = lost || !out.Serving
+		}
+	}
+}
+
+func succeeded(s *model.Service) bool {
+	return s.Status == model.ServiceStopped && s.Desired == model.WantRunning && s.ExitCode != nil && *s.ExitCode == 0
+}
+
+// HealthySince returns when a healthy service started or the last of its checks became OK. It changes with each flap.
+func HealthySince(s *model.Service) time.Time {
+	since := *cmp.Or(s.StartedAt, &s.CreatedAt)
+	for _, c := range s.CheckResults {
+		if c.Since != nil {
+			since = core.Later(since, *c.Since)
+		}
+	}
+	return since
+}
+
+// endOf reports whether nothing will start a replica again, and since when. A service that has ended as its restart
+// policy permits stays as it is.
+func endOf(s *model.Service, i *model.Instance) (since time.Time, ended bool) {
+	endless := s.Restart.When == model.RestartAlways && s.Restart.Attempts < 0
+	switch {
+	case i.Status == model.Failed, i.Status == model.Stopped:
+		return *cmp.Or(i.EndedAt, &s.CreatedAt), true
+	case s.Status == model.ServiceFailed && endless,
+		s.Status == model.ServiceStopped && s.Desired == model.WantStopped:
+		return *cmp.Or(s.EndedAt, &s.CreatedAt), true
+	}
+	return time.Time{}, false
+}
+
+// ReplicaFailure returns what has happened to a replica that speaks against its release, or "".
+func ReplicaFailure(s *model.Service, i *model.Instance) string {
+	ended := s.Status == model.ServiceFailed || s.Status == model.ServiceStopped ||
+		s.Status == model.ServiceRestarting
+	switch {
+	case s.Desired != model.WantRunning || i.Desired != model.WantRunning || i.StatusReason == model.LeaseExpired:
+		return ""
+	case i.Status == model.Failed:
+		return "its instance has failed: " + i.StatusReason
+	case s.Replica.Number == 0 && succeeded(s):
+		return ""
+	case ended:
+		return cmp.Or(s.StatusReason, "it has ended")
+	case s.Restarts > 0 && s.ExitCode != nil:
+		return fmt.Sprintf("it ended with status %d", *s.ExitCode)
+	case s.Restarts > 0:
+		return "it ended and was started again"
+	case s.Replica.Flapped != "":
+		return "it did not stay healthy for " + s.StableFor.String() + ": " + s.Replica.Flapped
+	case s.Replica.Serving && s.Status == model.ServiceRunning && s.Health == model.HealthBad:
+		return "it turned UNHEALTHY: " + s.HealthReason
+	}
+	return ""
+}
+
+// nodeName returns the name of a service's node.
+func nodeName(v View, s *model.Service) model.NodeID {
+	if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n != nil {
+		return n.ID
+	}
+	return "a node that is gone"
+}

@@ -1,0 +1,298 @@
+package apps
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+	"github.com/muster-cloud/muster/registry/scheduler"
+)
+
+// namedRefusals limits the number of nodes whose reasons the status of an app names.
+const namedRefusals = 5
+
+// notRoom begins the reason of a replica that waits for something else than room.
+const notRoom = "not yet: "
+
+// Placer starts the replicas of an app within one commit. A replica goes to a node with the fewest replicas of the app,
+// and among those to the node of its predecessor.
+type Placer struct {
+	r       *Registry
+	app     *model.App
+	home    map[int]model.NodeUID   // of the last replica with each number
+	on      map[model.NodeUID]int   // how many of these homes each node has
+	numbers map[model.NodeUID][]int // of all replicas on each node, also outgoing ones
+	// refused has the reasons why replicas did not fit, by the node to which they were bound.
+	refused map[model.NodeUID]string
+}
+
+// NewPlacer returns a Placer for an app.
+func (r *Registry) NewPlacer(v View, a *model.App) *Placer {
+	p := &Placer{
+		r: r, app: a, home: map[int]model.NodeUID{}, on: map[model.NodeUID]int{},
+		numbers: map[model.NodeUID][]int{}, refused: map[model.NodeUID]string{},
+	}
+	serves := map[int]bool{}
+	for s := range v.ReplicasOf(a.ID) {
+		number, live := s.Replica.Number, s.Desired == model.WantRunning && !s.Gone()
+		uid := state.NodeOf(v.AnyInstance(s.InstanceID))
+		if number > 0 && !s.Gone() {
+			p.numbers[uid] = append(p.numbers[uid], number)
+		}
+		if number == 0 || number > a.Replicas || serves[number] && !live {
+			continue
+		}
+		serves[number] = live
+		p.home[number] = uid
+	}
+	for _, uid := range p.home {
+		p.on[uid]++
+	}
+	return p
+}
+
+// start creates a replica and returns its node. If it does not fit, start writes nothing and returns the reason.
+func (p *Placer) start(v View, w *Writes, release *model.Release, number int) (*model.Node, string) {
+	s, i, err := p.r.NewReplica(v, release, number)
+	if err != nil {
+		return nil, err.Error()
+	}
+	if reason := cmp.Or(volumes.WhyAwaited(v, p.app, i), p.r.formerReplica(v, release, i)); reason != "" {
+		return nil, notRoom + reason
+	}
+	for _, path := range release.OwnVolumes() {
+		if _, err := catalog.ImageVolume(v, volumes.ReplicaPrefix(p.app, number), path); err != nil && number > 0 {
+			return nil, err.Error()
+		}
+	}
+	need := p.need(v, release, s, i)
+	cacheable := number > 0 && len(release.OwnVolumes()) == 0 && !(release.OnePerNode && p.home[number] != "")
+	if reason, known := p.refused[need.Pinned]; known && cacheable && p.app.Rollout.Unavailable == 0 {
+		return nil, reason
+	}
+	verdict := p.r.fleet.ApplyVerdict(v, i, p.choose(v, need, s))
+	if verdict.Node == nil {
+		reason := RefusalText(verdict, v.NodeByUID(need.Pinned))
+		if cacheable {
+			p.refused[need.Pinned] = reason
+		}
+		return nil, reason
+	}
+	if err := p.r.fleet.AttachService(v, s, i); err != nil {
+		return nil, fmt.Sprintf("%s: %v", verdict.Node.ID, err)
+	}
+	w.Assign(i, "launched for the app "+p.app.Name)
+	w.AssignService(s, fmt.Sprintf("deployed for release %d of %s", release.Number, p.app.Name))
+	if number > 0 {
+		p.note(number, verdict.Node.UID)
+	}
+	return verdict.Node, ""
+}
+
+// note records that a replica was placed on a node.
+func (p *Placer) note(number int, uid model.NodeUID) {
+	p.on[p.home[number]]--
+	p.home[number], p.numbers[uid] = uid, append(p.numbers[uid], number)
+	p.on[uid]++
+}
+
+// need returns what a new replica requires of its node.
+func (p *Placer) need(v View, release *model.Release, s *model.Service, i *model.Instance) scheduler.Ask {
+	ask := fleet.NeedOf(v, i, s)
+	home := v.NodeByUID(p.home[s.Replica.Number])
+	if s.SharedPort() != "" && i.PinnedNode == "" && keepsPort(v, home, i, s) {
+		ask.Pinned = home.UID
+	}
+	if number, refuse := s.Replica.Number, ask.Refuse; number > 0 && release.OnePerNode {
+		other := func(n *model.Node) int {
+			return slices.IndexFunc(p.numbers[n.UID], func(k int) bool { return k != number })
+		}
+		if i.PinnedNode == "" && ask.Pinned != "" && other(home) >= 0 {
+			ask.Pinned = ""
+		}
+		ask.Refuse = func(n *model.Node) string {
+			if k := other(n); k >= 0 {
+				name := model.ReplicaName(p.app.Name, p.numbers[n.UID][k])
+				return "it has " + name + ", and the app allows one per node"
+			}
+			return refuse(n)
+		}
+	}
+	return ask
+}
+
+// refuseInstead returns why a replica of a release would not fit after the end of the old one, or "" if it would.
+func (p *Placer) refuseInstead(v View, release *model.Release, old *model.Service) string {
+	s, i, err := p.r.NewReplica(v, release, old.Replica.Number)
+	if err != nil {
+		return err.Error()
+	}
+	need, ended := p.need(v, release, s, i), v.AnyInstance(old.InstanceID)
+	afterwards := func(yield func(scheduler.Candidate) bool) {
+		for c := range fleet.CandidateNodes(v) {
+			if c.Node.UID == ended.NodeUID && ended.Reserved {
+				c.Used.CPUPercent -= ended.CPULimit
+				c.Used.MemoryMB -= ended.MemLimitMB
+				c.Used.Instances--
+			}
+			if !yield(c) {
+				return
+			}
+		}
+	}
+	if verdict := scheduler.Place(need, afterwards, p.r.Opts.Scheduler); verdict.Node == nil {
+		return RefusalText(verdict, v.NodeByUID(need.Pinned))
+	}
+	return ""
+}
+
+// keepsPort reports whether a replica must stay on a node because clients use the app's fixed port there.
+func keepsPort(v View, home *model.Node, i *model.Instance, s *model.Service) bool {
+	if home == nil || home.Status != model.Healthy || !home.Schedulable || !home.Labels.Matches(i.NodeSelector) {
+		return false
+	}
+	if holder := v.PortHolder(home.UID, *s.Publish); holder != nil {
+		return state.SharePort(holder, s)
+	}
+	for old := range v.InstancesOn(home.UID) { // a predecessor gives up its port before its room
+		if was := core.ReplicaIn(v, old); old.Reserved && was != nil && was.Publish != nil &&
+			was.SharedPort() == s.SharedPort() && was.Publish.Port == s.Publish.Port {
+			return true
+		}
+	}
+	return false
+}
+
+// choose asks the scheduler for nodes with more and more replicas of the app, each time for the replica's home first.
+func (p *Placer) choose(v View, need scheduler.Ask, s *model.Service) scheduler.Verdict {
+	home, refuse := p.home[s.Replica.Number], need.Refuse
+	others := func(n *model.Node) int {
+		if n.UID == home {
+			return p.on[n.UID] - 1
+		}
+		return p.on[n.UID]
+	}
+	need.Refuse = func(n *model.Node) string {
+		if s.SharedPort() != "" && others(n) >= model.MaxSharedPort {
+			return fmt.Sprintf("%d replicas share its port %d already", model.MaxSharedPort, s.Publish.Port)
+		}
+		return refuse(n)
+	}
+	if need.Pinned != "" {
+		return p.r.fleet.ChooseNode(v, need)
+	}
+	levels := append(slices.Collect(maps.Values(p.on)), 0, max(p.on[home]-1, 0))
+	slices.Sort(levels)
+	for _, most := range slices.Compact(levels) {
+		if at := need; home != "" && p.on[home]-1 == most {
+			at.Pinned = home
+			if n := scheduler.Choose(at, fleet.EmptiestNodes(v, home), p.r.Opts.Scheduler); n != nil {
+				return scheduler.Verdict{Node: n}
+			}
+		}
+		sparse := state.Where(fleet.EmptiestNodes(v, ""), func(c scheduler.Candidate) bool {
+			return others(c.Node) <= most
+		})
+		if n := scheduler.Choose(need, sparse, p.r.Opts.Scheduler); n != nil {
+			return scheduler.Verdict{Node: n}
+		}
+	}
+	return p.r.fleet.ChooseNode(v, need)
+}
+
+// NewReplica returns the service and the instance of a replica, without a node.
+func (r *Registry) NewReplica(
+	v View, release *model.Release, number int,
+) (*model.Service, *model.Instance, error) {
+	in := release.Replica(number)
+	launch := in.Launch()
+	s, i := r.fleet.NewService(v, &in), r.fleet.NewInstance(v, &launch)
+	s.OwnsInstance, s.FixedPort = true, s.Publish != nil && s.Publish.Port != 0
+	s.Replica = &model.Replica{AppID: release.AppID, Release: release.Number, Number: number}
+	if i.ImageDigest = release.ImageDigest; release.Leased() && number > 0 {
+		i.Lease = r.heartbeats.LeaseTerm()
+	}
+	if launch.NodeID != nil {
+		n := v.LiveNode(*launch.NodeID)
+		if n == nil {
+			return nil, nil, core.NodeNotFound(*launch.NodeID)
+		}
+		i.PinnedNode = n.UID
+	}
+	if release.OCI == nil {
+		return s, i, nil
+	}
+	i.ImageArchitectures, i.Labels = release.OCI.Architectures, release.OCI.Config.WithLabels(i.Labels)
+	if a := v.App(release.AppID); number > 0 || volumes.MigratesOwnVolumes(a) {
+		i.Volumes = append(i.Volumes, volumes.OwnMounts(a, release, max(number, 1))...)
+	}
+	return s, i, model.CheckVolumeMounts("volumes", i.Volumes)
+}
+
+// RefusalText returns why no node fits. pinned is the only node that may, or nil.
+func RefusalText(verdict scheduler.Verdict, pinned *model.Node) string {
+	var texts []string
+	for _, refusal := range verdict.Refusals {
+		if pinned == nil || pinned.ID == refusal.NodeID {
+			texts = append(texts, fmt.Sprintf("%s: %s", refusal.NodeID, refusal.Reason))
+		}
+	}
+	if len(texts) == 0 {
+		return "no node is registered"
+	}
+	if more := len(texts) - namedRefusals; more > 0 {
+		texts = append(texts[:namedRefusals], fmt.Sprintf("%d more nodes do not fit", more))
+	}
+	return strings.Join(texts, "; ")
+}
+
+// stopFirstAdvice continues the reason why a replacement has no room beside the old replica.
+func stopFirstAdvice(a *model.App) string {
+	return fmt.Sprintf(". To stop the old replica first, run muster deploy %s --unavailable 1",
+		model.AppPath(a.Project, a.Name))
+}
+
+// PlaceRecovery chooses the node for a replica whose volumes are to be restored. pinned, unless nil, is the only
+// candidate. unfit returns a further reason against a node, or "".
+func (p *Placer) PlaceRecovery(
+	v View, set volumes.Set, pinned *model.Node, unfit func(*model.Node) string,
+) (*model.Node, error) {
+	s, i, err := p.r.NewReplica(v, set.Release, set.Number)
+	if err != nil {
+		return nil, err
+	}
+	restored := func(m model.VolumeMount) bool { return slices.Contains(set.BackedUp, m.Name) }
+	i.Volumes = slices.DeleteFunc(i.Volumes, restored) // where these were does not matter
+	need := p.need(v, set.Release, s, i)
+	need.Mounts.Volumes = slices.Concat(need.Mounts.Volumes, set.BackedUp)
+	need.Mounts.Restoring = nil
+	if pinned != nil {
+		if need.Pinned != "" && need.Pinned != pinned.UID && i.PinnedNode != "" {
+			return nil, model.InvalidField("nodeId", "the app may run on %s only", *set.Release.Spec.NodeID)
+		}
+		need.Pinned = pinned.UID
+	}
+	refuse := need.Refuse
+	need.Refuse = func(n *model.Node) string {
+		return cmp.Or(refuse(n), volumes.PendingRename(v, n, set.BackedUp), unfit(n))
+	}
+	verdict := p.choose(v, need, s)
+	if verdict.Node == nil {
+		advice := "add a node, or make room"
+		if i.PinnedNode != "" {
+			advice = "to let it leave its node, run muster deploy " + core.AppPath(p.app) + " --reset node first"
+		}
+		return nil, model.Errorf(model.NoCapacity, "no node fits %s (%s): %s",
+			s.Name, RefusalText(verdict, v.NodeByUID(need.Pinned)), advice)
+	}
+	p.note(set.Number, verdict.Node.UID)
+	return verdict.Node, nil
+}

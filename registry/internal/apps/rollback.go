@@ -1,0 +1,134 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// A tag is hashed with the input, so that a rollback is not taken for the retry of a restart. Stored hashes depend on
+// these texts.
+const (
+	rollbackTag = "muster.RollbackAppInput"
+	restartTag  = "muster.RestartAppInput"
+)
+
+// RollbackApp rolls an earlier release out again, without its beforeDeploy. During a rollout it returns to the current
+// release by default, otherwise to the previous one.
+func (r *Registry) RollbackApp(ctx context.Context, in model.RollbackAppInput) (*Deployment, error) {
+	var noUpload error
+	if a := r.App(state.ScopeOf(ctx), in.ID); a != nil {
+		if release := r.View().Release(a.ID, rollbackTarget(a, in.Release)); release != nil {
+			noUpload = r.catalog.RetainUpload(release.Spec.DeployURL)
+		}
+	}
+	input := []any{rollbackTag, in}
+	return r.redeploy(ctx, in.ID, in.RequestID, input, func(v View, w *Writes, a *model.App) (*model.Release, error) {
+		number := rollbackTarget(a, in.Release)
+		release := v.Release(a.ID, number)
+		latest := v.Release(a.ID, a.LatestRelease)
+		switch {
+		case number == 0:
+			return nil, model.Errorf(model.Conflict, "%s has no earlier release that ran: see its history", a.Name)
+		case release == nil:
+			return nil, &model.Error{Code: model.NotFound, Field: "release", Message: fmt.Sprintf(
+				"%s has no release %d: see its history, which retains the last %d",
+				a.Name, number, model.KeptReleases)}
+		case number == a.TargetRelease:
+			return release, nil
+		case in.Release == 0 && !a.RollsOut() && latest.Status != model.ReleaseCurrent &&
+			latest.Status != model.ReleaseReplaced:
+			return nil, model.Errorf(model.Conflict, "release %d did not complete, and %s is back on release "+
+				"%d: to go further back, name release %d", latest.Number, a.Name, a.CurrentRelease, number)
+		case !release.Prepared:
+			return nil, model.Errorf(model.Conflict,
+				"the beforeDeploy of release %d has never succeeded: deploy its settings again", number)
+		case noUpload != nil:
+			return nil, model.Errorf(model.Conflict,
+				"the uploaded files of release %d are no longer on the server: deploy them again", number)
+		}
+		if err := imageGone(v, release); err != nil {
+			return nil, err
+		}
+		release = release.Clone()
+		r.setTargetRelease(v, w, a, release, fmt.Sprintf("a rollback to release %d was requested", number))
+		a.Desired = model.WantRunning
+		r.WriteChangedApp(w, a, fmt.Sprintf("rolling back to release %d", number))
+		return release, nil
+	})
+}
+
+func rollbackTarget(a *model.App, requested int) int {
+	if a.RollsOut() {
+		return cmp.Or(requested, a.CurrentRelease)
+	}
+	return cmp.Or(requested, a.PreviousRelease)
+}
+
+// imageGone returns an error if the cluster no longer has the image of a release.
+func imageGone(v View, release *model.Release) error {
+	name, digest := release.Spec.Image, release.ImageDigest
+	if digest == "" && catalog.IsLocalImage(v, name) || catalog.DigestsInUse(v)[digest] {
+		return nil
+	}
+	remedy := "import it again"
+	if release.OCI != nil && release.OCI.Reference != "" {
+		remedy = "run muster image pull " + release.OCI.Reference + "@" + digest
+	}
+	return model.Errorf(model.Conflict,
+		"the image %s of release %d is no longer in the cluster: %s, or deploy another",
+		imageText(release), release.Number, remedy)
+}
+
+// RestartApp replaces all replicas, by the rollout of a copy of the target release.
+func (r *Registry) RestartApp(ctx context.Context, in model.RestartAppInput) (*Deployment, error) {
+	input := []any{restartTag, in}
+	return r.redeploy(ctx, in.ID, in.RequestID, input, func(v View, w *Writes, a *model.App) (*model.Release, error) {
+		if a.TargetRelease == 0 {
+			return nil, noRelease(a)
+		}
+		if a.RollsOut() {
+			return nil, model.Errorf(model.Conflict,
+				"release %d of %s is being rolled out: wait for that, or roll it back", a.TargetRelease, a.Name)
+		}
+		release := v.Release(a.ID, a.TargetRelease).Clone()
+		release.RestartOf, a.Desired = release.Number, model.WantRunning
+		r.addRelease(v, w, a, release, model.PrincipalOf(ctx).Actor().Name)
+		r.WriteChangedApp(w, a, fmt.Sprintf("restarting as release %d", release.Number))
+		return release, nil
+	})
+}
+
+// redeploy runs a mutation that aims a copy of an existing app at a release.
+func (r *Registry) redeploy(
+	ctx context.Context, id model.AppID, requestID string, input any,
+	aim func(View, *Writes, *model.App) (*model.Release, error),
+) (*Deployment, error) {
+	err := cmp.Or(core.RequireWholeCluster(ctx), model.CheckText("requestId", requestID, model.MaxRequestIDBytes))
+	if err != nil {
+		return nil, err
+	}
+	request := r.NewRequest(model.PrincipalOf(ctx), requestID, input)
+	return r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
+		before, err := ChangeableApp(v, id)
+		if err != nil {
+			return nil, err
+		}
+		a := before.Clone()
+		release, err := aim(v, w, a)
+		if err != nil {
+			return nil, err
+		}
+		base := v.Release(a.ID, cmp.Or(before.TargetRelease, before.LatestRelease))
+		out := &Deployment{App: a, Release: release, Changes: releaseChanges(base, release)}
+		review := volumes.ReviewChange(v, before, a, release)
+		out.Volumes, out.Warnings = review.Volumes, review.Warnings
+		return out, review.Refusal
+	})
+}

@@ -1,0 +1,206 @@
+package apps
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/rollout"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// updateApp writes the status of an app that has no step to take, or deletes it when its removal is complete.
+func (r *Registry) updateApp(v View, w *Writes, o *observedApp) {
+	if o.app.Desired == model.WantTerminated && len(o.state.Have) == 0 {
+		for _, release := range v.Releases(o.app.ID) {
+			w.ForgetRelease(release, "its app was removed")
+		}
+		w.ForgetApp(o.app, "its last replica is gone")
+		return
+	}
+	a := o.app.Clone()
+	ready, fresh := map[int]bool{}, map[int]bool{}
+	for _, replica := range o.state.Have {
+		if replica.Ready {
+			ready[replica.Number] = true
+			if replica.Release == a.TargetRelease {
+				fresh[replica.Number] = true
+			}
+		}
+	}
+	updated := len(fresh)
+	a.ReadyReplicas, a.UpdatedReplicas, a.WaitingReplicas = len(ready), updated, len(o.refusals)
+	a.Status, a.StatusReason = o.status(v, updated)
+	if a.Status == model.AppRunning {
+		a.Rollout = a.Requested.For(o.target) // failRollout may have changed it
+	}
+	latest := v.Release(a.ID, a.LatestRelease)
+	if latest.Status == model.ReleaseFailed && a.Status == model.AppRunning && !a.RollsOut() {
+		a.StatusReason = fmt.Sprintf("release %d has failed, and release %d runs", latest.Number, a.TargetRelease)
+	}
+	a.StatusReason = model.Printable(a.StatusReason, model.MaxReasonBytes)
+	if !reflect.DeepEqual(a, o.app) {
+		w.App(a, cmp.Or(a.StatusReason, "all of its replicas are ready"))
+	}
+}
+
+// status returns the status of the app and its reason. updated counts the ready replicas of the target.
+func (o *observedApp) status(v View, updated int) (model.AppStatus, string) {
+	a, awaited := o.app, o.awaited(v)
+	moves := slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return o.inTransit(r) })
+	switch {
+	case a.Desired == model.WantTerminated:
+		return model.AppRemoving, awaited
+	case a.Desired == model.WantStopped && len(o.state.Have) > 0:
+		return model.AppStopping, awaited
+	case a.Desired == model.WantStopped:
+		return model.AppStopped, ""
+	case a.TargetRelease == 0:
+		latest := v.Release(a.ID, a.LatestRelease)
+		return model.AppFailed, fmt.Sprintf("release %d has failed: %s", latest.Number, latest.StatusReason)
+	case a.Paused:
+		return model.AppPaused, fmt.Sprintf("the rollout of release %d is paused with %d of %d replicas updated",
+			a.TargetRelease, updated, a.Replicas)
+	case a.RollsOut() && a.Replicas == 0 && !moves:
+		return model.AppRunning, fmt.Sprintf("release %d is rolled out when the app has replicas", a.TargetRelease)
+	case a.RollsOut(), moves, volumes.IsRecovering(v, a):
+		return model.AppDeploying, awaited
+	case updated < a.Replicas:
+		return model.AppDegraded, awaited
+	case o.moves(): // a drain waits for room
+		return model.AppRunning, awaited
+	}
+	return model.AppRunning, ""
+}
+
+// moves reports whether a replica is to be replaced on another node.
+func (o *observedApp) moves() bool {
+	return slices.ContainsFunc(o.state.Have, func(r rollout.Replica) bool { return r.Move })
+}
+
+// inTransit reports whether a replica is starting or ending without a sign of trouble.
+func (o *observedApp) inTransit(r rollout.Replica) bool {
+	s := o.services[r.ID]
+	if r.Unreachable || r.Ending {
+		return !r.Unreachable
+	}
+	publishing := r.Serving && !r.Ready && s.Health == model.HealthOK && s.Status == model.ServiceRunning
+	return !r.Failed && s.Desired == model.WantRunning && (!r.Serving && s.Health != model.HealthBad || publishing)
+}
+
+// pending returns the first replica that should become ready and is not, or nil. Those of the target come first.
+func (o *observedApp) pending() *model.Service {
+	var other *model.Service
+	for _, r := range o.state.Have {
+		switch {
+		case r.Ending || r.Ready || r.Move && r.Unreachable:
+		case r.Release == o.app.TargetRelease:
+			return o.services[r.ID]
+		case other == nil:
+			other = o.services[r.ID]
+		}
+	}
+	return other
+}
+
+// awaited returns what the app waits for, or "".
+func (o *observedApp) awaited(v View) string {
+	describe := func(s *model.Service, what string) string {
+		return fmt.Sprintf("%s of release %d on %s: %s", s.Name, s.Replica.Release, nodeName(v, s), what)
+	}
+	pending := o.pending()
+	if pending != nil && pending.Replica.Release == o.app.TargetRelease {
+		return describe(pending, WhyNotReady(v, pending))
+	}
+	ending := slices.IndexFunc(o.state.Have, func(r rollout.Replica) bool { return r.Ending && !r.Unreachable })
+	switch {
+	case ending >= 0:
+		return describe(o.services[o.state.Have[ending].ID], "it is being removed")
+	case len(o.refusals) > 0:
+		return o.noRoom()
+	case pending != nil:
+		return describe(pending, WhyNotReady(v, pending))
+	}
+	for _, r := range o.state.Have {
+		if s := o.services[r.ID]; r.Ending && v.AnyInstance(s.InstanceID).Lease > 0 {
+			return describe(s, "its node does not confirm its end, so its lease has to expire")
+		} else if r.Ending && o.state.Exclusive && !r.Fenced {
+			return describe(s,
+				"its node has to confirm the removal; if it is off, run muster app recover "+core.AppPath(o.app))
+		} else if r.Ending {
+			return describe(s, "its node has to confirm the removal")
+		}
+	}
+	return ""
+}
+
+// noRoom returns why replicas cannot be started.
+func (o *observedApp) noRoom() string {
+	numbers := slices.Sorted(maps.Keys(o.refusals))
+	subject := model.ReplicaName(o.app.Name, numbers[0]) + " waits"
+	if len(numbers) > 1 {
+		subject = fmt.Sprintf("%d replicas wait", len(numbers))
+	}
+	text := fmt.Sprintf("%s for room: %s", subject, model.Printable(o.refusals[numbers[0]], model.MaxReasonBytes-200))
+	if reason, ok := strings.CutPrefix(o.refusals[numbers[0]], notRoom); ok {
+		text = subject + ": " + reason
+	}
+	if o.app.Rollout.Unavailable == 0 && o.stopFirstHelps {
+		text += stopFirstAdvice(o.app)
+	}
+	return text
+}
+
+// WhyNotReady returns why a replica is not ready.
+func WhyNotReady(v View, s *model.Service) string {
+	i := v.AnyInstance(s.InstanceID)
+	switch h, n := fleet.HealthOf(v, s), v.NodeByUID(i.NodeUID); {
+	case n != nil && n.Status != model.Healthy:
+		return "its node is " + string(n.Status) + afterLoss(v, s)
+	case i.Status == model.Provisioning, s.Status == model.ServiceDeploying && s.StatusReason == "":
+		return "it is starting"
+	case i.Status != model.Running:
+		return fmt.Sprintf("its instance is %s: %s", i.Status, i.StatusReason)
+	case s.Replica.Number == 0:
+		return "its command runs"
+	case h.Health == model.HealthUnknown && s.Status == model.ServiceRunning:
+		return "its checks have not passed yet"
+	case h.Health != model.HealthOK && h.Reason != "":
+		return h.Reason
+	}
+	if _, err := firstEntry(v, s); err != nil {
+		return "its entry cannot be published: " + err.Error()
+	}
+	return cmp.Or(discovery.WhyUnstable(v, s), "it is being published")
+}
+
+// afterLoss continues the reason of a replica on a silent node with what happens next.
+func afterLoss(v View, s *model.Service) string {
+	a, release := v.App(s.Replica.AppID), v.Release(s.Replica.AppID, s.Replica.Release)
+	switch {
+	case s.Replica.Number == 0:
+		return ""
+	case release.Spec.NodeID != nil:
+		return fmt.Sprintf(", and the app may run only there. To move it, run muster deploy %s --reset node, and "+
+			"muster app recover %[1]s", core.AppPath(a))
+	case release.Tied():
+		return ", and has its data. Wait for the node, or run muster app recover " + model.AppPath(a.Project, a.Name)
+	case v.Holds(model.Brake):
+		return ", and no replica moves while the brake holds"
+	}
+	return "; it is replaced unless the node returns soon"
+}
+
+func firstEntry(v View, s *model.Service) (*model.Registration, error) {
+	if len(s.RegisterWhenStable) == 0 {
+		return nil, nil
+	}
+	return discovery.EntryOf(v, s, &s.RegisterWhenStable[0])
+}

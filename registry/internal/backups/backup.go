@@ -1,0 +1,213 @@
+package backups
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// BackUpVolume starts a backup of a volume. For a volume of an app, it backs up all volumes of the replica, with the
+// app's settings. CONFLICT: backups are not set up, or the volume's node is not HEALTHY or lacks restic.
+func (r *Registry) BackUpVolume(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
+	return r.orderJob(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
+		if len(volumes.HoldingNodes(v, name)) == 0 && volumes.WhereLost(v, name) == "" {
+			return nil, volumes.NotFound(name)
+		}
+		return r.backUp(v, w, volumes.SetOf(v, name))
+	})
+}
+
+// backUp enqueues the backup of the volumes of a set. It skips volumes that were never created.
+func (r *Registry) backUp(v View, w *Writes, set volumes.Set) (*model.VolumeJob, error) {
+	if err := r.checkTarget(); err != nil {
+		return nil, err
+	}
+	var j *model.VolumeJob
+	for _, name := range set.BackedUp {
+		nodes := volumes.HoldingNodes(v, name)
+		switch where := volumes.WhereLost(v, name); {
+		case volumes.RestoreOf(v, name) != nil:
+			return nil, model.Errorf(model.Conflict, "the volume %s is being restored", name)
+		case where != "":
+			return nil, model.Errorf(model.Conflict, "the volume %s %s", name, where)
+		case len(nodes) == 0:
+			continue
+		case len(nodes) > 1 || j != nil && j.NodeUID != nodes[0].UID:
+			return nil, model.Errorf(model.Conflict, "the volume %s is on more than one node, or not with the other "+
+				"volumes of its app: see muster volume list, and remove the wrong copy", name)
+		case lacksRestic(nodes[0]) != "":
+			return nil, model.Errorf(model.Conflict, "node %s: %s", nodes[0].ID, lacksRestic(nodes[0]))
+		case j == nil:
+			j = r.newJob(v, model.BackupJob, nodes[0], 0)
+		}
+		j.Volumes = append(j.Volumes, model.JobVolume{Name: name, VolumeID: nodes[0].VolumeIdentity(name).ID})
+	}
+	if j == nil {
+		return nil, volumes.NotFound(set.BackedUp[0])
+	}
+	if set.App != nil {
+		j.AppID, j.Replica = set.App.ID, set.Number
+	}
+	for _, o := range j.Volumes {
+		volumes.ChangeRecord(v, w, o.Name, "a backup has begun", func(o *model.VolumeRecord) {
+			o.AttemptedAt = &j.CreatedAt
+		})
+	}
+	return r.enqueue(v, w, j), nil
+}
+
+// lacksRestic returns why a node cannot use the repositories, or "".
+func lacksRestic(n *model.Node) string {
+	if reason := core.MissingFeature(n, []string{model.FeatureVolumeTasks}); reason != "" {
+		return reason
+	}
+	if !slices.Contains(n.Features, model.FeatureRestic) {
+		return "restic is not installed there; on Debian, run apt install restic"
+	}
+	return ""
+}
+
+// hookService returns a running replica that mounts the volumes of a backup, or "". It prefers the lowest number.
+func hookService(v View, j *model.VolumeJob) model.ServiceID {
+	var found *model.Service
+	for s := range v.ReplicasOf(j.AppID) {
+		i := v.AnyInstance(s.InstanceID)
+		runs := !core.IsEnding(s, i) && s.Status == model.ServiceRunning && s.Replica.Number > 0
+		all := runs && !slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool {
+			return !volumes.IsMounted(i, o.Name)
+		})
+		if all && i.NodeUID == j.NodeUID && (found == nil || s.Replica.Number < found.Replica.Number) {
+			found = s
+		}
+	}
+	if found == nil {
+		return ""
+	}
+	return found.ID
+}
+
+// noteResult records the backups that a task has found, in the records and in the job, which must be a copy.
+func noteResult(v View, w *Writes, j *model.VolumeJob, result *model.VolumeTaskResult) {
+	j.Paused += time.Duration(result.PausedMs) * time.Millisecond
+	for k := range j.Volumes {
+		o := &j.Volumes[k]
+		at := slices.IndexFunc(result.Volumes, func(found model.VolumeResult) bool { return found.Name == o.Name })
+		if at < 0 {
+			continue
+		}
+		found := result.Volumes[at]
+		volumes.ChangeRecord(v, w, o.Name, "its backups were listed", func(record *model.VolumeRecord) {
+			known := map[string]model.VolumeBackup{}
+			if j.Kind == model.BackupJob {
+				known[found.Backup] = model.VolumeBackup{VolumeID: o.VolumeID}
+			}
+			for _, b := range record.Backups {
+				known[b.ID] = b
+			}
+			record.Backups = nil
+			for _, b := range found.Backups {
+				b.At, b.Size = state.Stamp(b.At), max(b.Size, known[b.ID].Size)
+				if !model.IsVolumeID(b.VolumeID) {
+					b.VolumeID = known[b.ID].VolumeID
+				}
+				if record.Backups = append(record.Backups, b); b.ID == found.Backup {
+					o.Backup, o.DataAt = b.ID, &b.At
+				}
+			}
+			if test := record.Verification; test != nil && test.Restorable && !hasBackup(record, test.Backup) {
+				record.Verification, record.Verified = nil, ""
+			}
+		})
+	}
+}
+
+func hasBackup(o *model.VolumeRecord, id string) bool {
+	return slices.ContainsFunc(o.Backups, func(b model.VolumeBackup) bool { return b.ID == id })
+}
+
+// noteBackup records how a backup has ended.
+func noteBackup(v View, w *Writes, j *model.VolumeJob) {
+	for _, o := range j.Volumes {
+		volumes.ChangeRecord(v, w, o.Name, "a backup has "+string(j.Status), func(o *model.VolumeRecord) {
+			o.Failure = j.StatusReason
+			if j.Paused > 0 || j.Status == model.JobSucceeded {
+				o.Paused = j.Paused
+			}
+		})
+	}
+}
+
+// ScheduleVolumeBackups sets the interval between the backups of a volume; 0: none. CONFLICT: it belongs to an app.
+func (r *Registry) ScheduleVolumeBackups(
+	ctx context.Context, name string, every time.Duration,
+) (*model.VolumeRecord, int64, error) {
+	invalid := model.CheckName("name", name)
+	if invalid == nil {
+		invalid = model.CheckBackupInterval("every", every)
+	}
+	_, revision, err := r.orderJob(ctx, invalid, func(v View, w *Writes) (*model.VolumeJob, error) {
+		if a := volumes.SetOf(v, name).App; a != nil {
+			return nil, model.Errorf(model.Conflict, "the volume %s belongs to an app: run muster deploy %s "+
+				"--backup-every %s", name, core.AppPath(a), every)
+		}
+		if len(volumes.HoldingNodes(v, name)) == 0 && (every > 0 || v.VolumeRecord(name) == nil) {
+			return nil, volumes.NotFound(name)
+		}
+		if err := r.checkTarget(); err != nil && every > 0 {
+			return nil, err
+		}
+		volumes.ChangeRecord(v, w, name, "its schedule was changed",
+			func(o *model.VolumeRecord) { o.Every, o.App = every, "" })
+		return nil, nil
+	})
+	return r.View().VolumeRecord(name), revision, err
+}
+
+// ScanVolumeBackups reads the list of a volume's backups from its repository, which may have backups that this server
+// does not know.
+func (r *Registry) ScanVolumeBackups(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
+	return r.orderJob(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
+		if err := r.checkTarget(); err != nil {
+			return nil, err
+		}
+		n, err := resticNode(v, nil, func(*model.Node) bool { return true })
+		if err != nil {
+			return nil, err
+		}
+		j := r.newJob(v, model.ScanJob, n, 0)
+		j.Volumes = []model.JobVolume{{Name: name}}
+		return r.enqueue(v, w, j), nil
+	})
+}
+
+// resticNode returns the node with an id, or else a HEALTHY node that can use the repositories: a preferred one if
+// possible, and an empty one rather than a full or cordoned one.
+func resticNode(v View, id *string, preferred func(*model.Node) bool) (*model.Node, error) {
+	if id != nil {
+		switch n := v.LiveNode(*id); {
+		case n == nil:
+			return nil, core.NodeNotFound(*id)
+		case n.Status != model.Healthy:
+			return nil, model.Errorf(model.Conflict, "node %s is %s: choose another one", n.ID, n.Status)
+		case lacksRestic(n) != "":
+			return nil, model.Errorf(model.Conflict, "node %s: %s", n.ID, lacksRestic(n))
+		default:
+			return n, nil
+		}
+	}
+	var nodes []*model.Node
+	for n := range v.EmptiestNodes() {
+		nodes = append(nodes, n)
+	}
+	nodes = slices.DeleteFunc(slices.AppendSeq(nodes, v.LiveNodes()),
+		func(n *model.Node) bool { return n.Status != model.Healthy || lacksRestic(n) != "" })
+	if len(nodes) == 0 {
+		return nil, model.Errorf(model.NoCapacity, "no HEALTHY node has restic: on Debian, run apt install restic")
+	}
+	return nodes[max(slices.IndexFunc(nodes, preferred), 0)], nil
+}

@@ -1,0 +1,93 @@
+package backups
+
+import (
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// followNode moves a job that sets a volume aside to the node that has the volume now. A machine that was removed or
+// forgotten joins again as a new node, on which the old replica is an UNKNOWN instance.
+func (r *Registry) followNode(v View, w *Writes, j *model.VolumeJob, old *model.Node) {
+	name := j.Volumes[0].Name
+	for n := range volumes.NodesWithVolumes(v) {
+		if !hasFormerCopy(v, n, j.Volumes[0], old) {
+			continue
+		}
+		j = j.Clone()
+		j.NodeUID, j.Node = n.UID, n.ID
+		w.VolumeJob(j, "its node has joined again")
+		volumes.ChangeRecord(v, w, name, "the node of a kept volume has joined again", func(o *model.VolumeRecord) {
+			o.Kept = slices.Clone(o.Kept)
+			if k := slices.Index(o.Kept, model.KeptVolume{Name: j.Volumes[0].KeptAs, Node: old.ID}); k >= 0 {
+				o.Kept[k].Node = n.ID
+			}
+		})
+		r.terminateFormerReplicas(v, w, n, name)
+		return
+	}
+}
+
+// hasFormerCopy reports whether a node has the copy of a volume that a job was to set aside on the node old.
+func hasFormerCopy(v View, n *model.Node, o model.JobVolume, old *model.Node) bool {
+	record := v.VolumeRecord(o.Name)
+	switch {
+	case record == nil || n.UID == record.Home || !n.HasVolume(o.Name) || volumes.IsSetAside(v, n.UID, o.Name):
+		return false
+	case o.VolumeID != "" && volumes.HasIDs(n):
+		return n.VolumeIdentity(o.Name).Found == o.VolumeID
+	case hasLiveReplica(v, n, o.Name) || n.VolumeIdentity(o.Name).Empty:
+		return false
+	}
+	// Without an id, only the circumstances tell. While the volume has no home, another node may have the new one.
+	return n.ID == old.ID || record.Home != "" && n.RegisteredAt.After(old.StatusSince)
+}
+
+// hasLiveReplica reports whether a replica that is not being removed mounts a volume on a node.
+func hasLiveReplica(v View, n *model.Node, name string) bool {
+	for i := range volumes.UsersOf(v, n.UID, name) {
+		if !core.IsEnding(core.ReplicaIn(v, i), i) {
+			return true
+		}
+	}
+	return false
+}
+
+// setAsideReturned sets a superseded copy of a volume aside that has appeared again, such as on a disk that was missing
+// when its app was recovered.
+func (r *Registry) setAsideReturned(v View, w *Writes, name string) error {
+	for n := range v.LiveNodes() {
+		id := n.VolumeIdentity(name).Found
+		if id == "" || !volumes.IsSupersededID(v, n, name, id) || !n.HasVolume(name) ||
+			volumes.JobUsing(v, n.UID, name) != nil {
+			continue
+		}
+		for j := range v.OpenVolumeJobs() {
+			old := v.NodeByUID(j.NodeUID)
+			left := old != nil && (old.Status == model.Removed || old.Forgotten)
+			if left && j.Kind == model.SetAsideJob && j.Volumes[0].VolumeID == id {
+				return nil // followNode moves that job
+			}
+		}
+		keptAs := r.keptName(name, model.VolumeJobIDOf(v.Meta().Sequences[model.VolumeJobSequence]+1))
+		volumes.ChangeRecord(v, w, name, "a former copy has returned", func(o *model.VolumeRecord) {
+			o.Kept = append(slices.Clone(o.Kept), model.KeptVolume{Name: keptAs, Node: n.ID})
+		})
+		r.setAside(w, n.UID, model.JobVolume{As: name, KeptAs: keptAs, VolumeID: id})
+		r.terminateFormerReplicas(v, w, n, name)
+		return nil
+	}
+	return nil
+}
+
+// terminateFormerReplicas terminates the UNKNOWN instances on a node that were replicas with a volume.
+func (r *Registry) terminateFormerReplicas(v View, w *Writes, n *model.Node, name string) {
+	a := v.AppAt(v.VolumeRecord(name).App)
+	for i := range volumes.UsersOf(v, n.UID, name) {
+		if a != nil && i.Status == model.Unknown && isReplicaName(a, i.Name) {
+			r.fleet.BeginTermination(v, w, i, "its app was recovered elsewhere")
+		}
+	}
+}

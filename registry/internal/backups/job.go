@@ -1,0 +1,249 @@
+package backups
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// VolumeJob returns a job, or nil. A key that is limited to some nodes sees none.
+func (r *Registry) VolumeJob(scope state.Scope, id string) *model.VolumeJob {
+	if v := r.ViewOf(scope); v.Scope.All() {
+		return v.VolumeJob(id)
+	}
+	return nil
+}
+
+// VolumeJobs returns a page of the jobs, oldest first.
+func (r *Registry) VolumeJobs(scope state.Scope, page model.PageInput) (*model.VolumeJobConnection, error) {
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after, err := core.ParseCursor(page.After,
+		func(key string) bool { return key == model.VolumeJobIDOf(state.SequenceNumber(key)) })
+	if err != nil {
+		return nil, err
+	}
+	v := r.ViewOf(scope)
+	all := state.Where(v.VolumeJobs(), func(*model.VolumeJob) bool { return v.Scope.All() })
+	past := func(j *model.VolumeJob) bool { return state.SequenceNumber(j.ID) > state.SequenceNumber(after) }
+	jobs, info := core.TakePage(state.Where(all, past), limit, after, func(j *model.VolumeJob) string { return j.ID })
+	c := &model.VolumeJobConnection{PageInfo: info, Count: func() int { return core.Count(all) }}
+	c.Edges = []*model.VolumeJobEdge{}
+	for _, j := range jobs {
+		c.Edges = append(c.Edges, &model.VolumeJobEdge{Cursor: core.EdgeCursor(j.ID), Node: j})
+	}
+	return c, nil
+}
+
+const cancelledBy = "cancelled by "
+
+// CancelVolumeJob fails a job. CONFLICT: it has ended, or is renaming volumes.
+func (r *Registry) CancelVolumeJob(ctx context.Context, id string) (*model.VolumeJob, int64, error) {
+	return r.orderJob(ctx, model.CheckID("id", id), func(v View, w *Writes) (*model.VolumeJob, error) {
+		switch j := v.VolumeJob(id); {
+		case j == nil:
+			return nil, model.Errorf(model.NotFound,
+				"there is no job %q: see muster volume jobs", model.Redacted(id))
+		case j.Ended():
+			return nil, model.Errorf(model.Conflict, "%s has %s already", j.ID, j.Status)
+		case j.Task == model.RenameTask:
+			return nil, model.Errorf(model.Conflict, "%s only has to rename volumes, which its node may have done "+
+				"already, so it cannot be cancelled", j.ID)
+		default:
+			return r.endJob(v, w, j.Clone(), cancelledBy+model.PrincipalOf(ctx).Name), nil
+		}
+	})
+}
+
+// orderJob runs a user's mutation of a job, unless its input is invalid.
+func (r *Registry) orderJob(
+	ctx context.Context, invalid error, order func(View, *Writes) (*model.VolumeJob, error),
+) (out *model.VolumeJob, revision int64, err error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, 0, err
+	}
+	if invalid != nil {
+		return nil, 0, invalid
+	}
+	revision, err = r.Mutate(ctx, func(v View, w *Writes) (err error) {
+		out, err = order(v, w)
+		return err
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return out, revision, nil
+}
+
+// newJob returns a job without volumes. offset is the number of jobs that the mutation has written before it.
+func (r *Registry) newJob(v View, kind model.VolumeJobKind, n *model.Node, offset int) *model.VolumeJob {
+	return &model.VolumeJob{
+		ID: model.VolumeJobIDOf(v.Meta().Sequences[model.VolumeJobSequence] + 1 + int64(offset)), Kind: kind,
+		NodeUID: n.UID, Node: n.ID, CreatedAt: state.Stamp(r.Opts.Now()),
+	}
+}
+
+// enqueue writes a new job. If an equal one waits already, it returns that one instead.
+func (r *Registry) enqueue(v View, w *Writes, j *model.VolumeJob) *model.VolumeJob {
+	sameName := func(a, b model.JobVolume) bool { return a.Name == b.Name }
+	for other := range v.OpenVolumeJobs() {
+		if other.Status == model.JobWaiting && other.Kind == j.Kind && j.Kind != model.RestoreJob &&
+			slices.EqualFunc(other.Volumes, j.Volumes, sameName) {
+			return other
+		}
+	}
+	if before := blockedBy(v, j); before != nil {
+		j.Status, j.StatusReason = model.JobWaiting, "it waits for "+before.ID
+		w.VolumeJob(j, j.StatusReason)
+	} else {
+		r.startJob(v, w, j)
+	}
+	return j
+}
+
+// blockedBy returns an earlier job for which j has to wait, or nil. A backup deletes data from its repositories, so no
+// other job may use them meanwhile.
+func blockedBy(v View, j *model.VolumeJob) *model.VolumeJob {
+	for other := range v.OpenVolumeJobs() {
+		earlier := state.SequenceNumber(other.ID) < state.SequenceNumber(j.ID)
+		writes := other.Kind == model.BackupJob || j.Kind == model.BackupJob
+		shares := slices.ContainsFunc(j.Volumes, func(o model.JobVolume) bool { return volumes.IsInJob(other, o.Name) })
+		if earlier && writes && shares && (other.Status == model.JobWaiting || usesRepositories(other)) {
+			return other
+		}
+	}
+	return nil
+}
+
+func usesRepositories(j *model.VolumeJob) bool { return j.Task != "" && j.Task != model.RenameTask }
+
+// startJob assigns the first task of a job, which must be a copy.
+func (r *Registry) startJob(v View, w *Writes, j *model.VolumeJob) {
+	j.Status, j.StartedAt = model.JobRunning, new(state.Stamp(r.Opts.Now()))
+	switch j.Kind {
+	case model.BackupJob:
+		j.Task, j.StatusReason, j.Service = model.BackupTask, "backing up", hookService(v, j)
+	case model.ScanJob:
+		j.Task, j.StatusReason = model.ListTask, "reading the list of backups"
+	case model.SetAsideJob:
+		j.Task, j.StatusReason = model.RenameTask, "renaming, when the node answers and no instance uses the volume"
+	default:
+		j.Task, j.StatusReason = model.FetchTask, "downloading the backup"
+	}
+	w.VolumeJob(j, j.StatusReason)
+}
+
+// endJob ends a job, which must be a copy, and records the outcome. failure is empty if it has succeeded.
+func (r *Registry) endJob(v View, w *Writes, j *model.VolumeJob, failure string) *model.VolumeJob {
+	j.Status, j.StatusReason, j.Task, j.EndedAt = model.JobSucceeded, "", "", new(state.Stamp(r.Opts.Now()))
+	reason := "it has succeeded"
+	if failure != "" {
+		reason = model.Printable(failure, model.MaxReasonBytes)
+		j.Status, j.StatusReason = model.JobFailed, reason
+	}
+	w.VolumeJob(j, reason)
+	w.Then(func(v View, w *Writes) error { // after the changes of records that the caller has made
+		switch j.Kind {
+		case model.BackupJob:
+			if !strings.HasPrefix(failure, cancelledBy) {
+				noteBackup(v, w, j)
+			}
+		case model.VerifyJob:
+			r.noteVerification(v, w, j)
+		}
+		return nil
+	})
+	return j
+}
+
+// Assign adds the tasks of a node's jobs to its assignments.
+func (r *Registry) Assign(v View, n *model.Node, to *model.Assignments) {
+	tasks := []*model.VolumeTask{}
+	for j := range v.OpenVolumeJobs() {
+		if j.NodeUID != n.UID || j.Task == "" {
+			continue
+		}
+		t := &model.VolumeTask{Job: j.ID, Kind: j.Task, Volumes: j.Volumes, Now: state.Stamp(r.Opts.Now())}
+		if tasks, t.Retain = append(tasks, t), []string{}; usesRepositories(j) {
+			t.Key = r.volumeKey.get()
+		}
+		if j.Task != model.BackupTask {
+			continue
+		}
+		t.Policy, t.Service = model.BackupSettings{}.Policy(), j.Service
+		if a := v.App(j.AppID); a != nil {
+			t.Policy = a.Backup.Policy()
+		}
+		for _, o := range j.Volumes {
+			if record := v.VolumeRecord(o.Name); record != nil && record.Verified != "" {
+				t.Retain = append(t.Retain, record.Verified)
+			}
+		}
+	}
+	to.VolumeTasks = tasks
+}
+
+// ApplyReport advances the jobs of a node by its report. A report has the volumes as they are after its tasks.
+func (r *Registry) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesInput) {
+	for _, result := range in.VolumeTasks {
+		w.Then(func(v View, w *Writes) error {
+			j := v.VolumeJob(result.Job)
+			if j == nil || j.NodeUID != n.UID || j.Task != result.Kind {
+				return nil
+			}
+			j = j.Clone()
+			if j.Task == model.RenameTask && result.Failure != "" { // the node retries
+				if reason := "the node cannot rename yet: " + result.Failure; j.StatusReason != reason {
+					j.StatusReason = reason
+					w.VolumeJob(j, reason)
+				}
+				return nil
+			}
+			if missed := missedBackup(v, j, &result); missed != "" {
+				result.Failure, result.Volumes = missed, nil // the record keeps it, so the next test fails too
+			}
+			noteResult(v, w, j, &result)
+			switch {
+			case result.Failure != "":
+				r.endJob(v, w, j, result.Failure)
+			case j.Kind == model.VerifyJob:
+				r.startChecks(v, w, j)
+			case j.Kind == model.RestoreJob && j.Task == model.FetchTask:
+				r.install(v, w, j)
+			case j.Kind == model.RestoreJob:
+				r.endJob(v, w, j, adoptRestored(v, w, j))
+			default:
+				r.endJob(v, w, j, "")
+			}
+			return nil
+		})
+	}
+}
+
+// RepositoryAccess returns whether the caller may write to the repository of a volume for a job, or only read.
+// CONFLICT: the job has ended, or is not about this volume.
+func (r *Registry) RepositoryAccess(ctx context.Context, job, volume string) (write bool, err error) {
+	j := r.View().VolumeJob(job)
+	if j == nil || !usesRepositories(j) || !volumes.IsInJob(j, volume) {
+		return false, model.Errorf(model.Conflict, "no job %.80q uses the backups of %.80q at present",
+			model.Redacted(job), model.Redacted(volume))
+	}
+	return j.Task == model.BackupTask, core.RequireOwnNode(ctx, j.Node, j.NodeUID)
+}
+
+// CheckNewRepository refuses to create the repository of a volume that has backups. Its place may be a mount point
+// without its file system.
+func (r *Registry) CheckNewRepository(volume string) error {
+	if o := r.View().VolumeRecord(volume); o != nil && len(o.Backups) > 0 {
+		return model.Errorf(model.Conflict, "the backups of %s are no longer at the server's --volume-backup-to: is "+
+			"it mounted? To begin without them, run muster volume list-backups %[1]s --scan", volume)
+	}
+	return nil
+}

@@ -1,0 +1,107 @@
+package backups
+
+import (
+	"context"
+	"crypto/rand"
+	"sync"
+	"sync/atomic"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// VolumeKeyKeeper is a Store that persists the key of volume backups. It is a secret, so it is not part of the state.
+type VolumeKeyKeeper interface {
+	VolumeBackupKey(ctx context.Context) (string, error)
+	SaveVolumeBackupKey(ctx context.Context, key string) error
+}
+
+// The range of the length of a key that an operator supplies, in bytes.
+const minVolumeKey, maxVolumeKey = 12, 256
+
+type volumeKeyCache struct {
+	changing sync.Mutex
+	key      atomic.Value // a string
+}
+
+func (c *volumeKeyCache) get() string {
+	key, _ := c.key.Load().(string)
+	return key
+}
+
+// LoadKey reads the key of volume backups from the store.
+func (r *Registry) LoadKey(ctx context.Context) error {
+	store, ok := r.Store.(VolumeKeyKeeper)
+	if !ok {
+		return nil
+	}
+	key, err := store.VolumeBackupKey(ctx)
+	r.volumeKey.key.Store(key)
+	return err
+}
+
+// SetVolumeBackupKey stores the key that encrypts the backups of volumes, and returns it. Without a key, it creates
+// one. CONFLICT: there is another key, and replace is not set.
+func (r *Registry) SetVolumeBackupKey(ctx context.Context, key string, replace bool) (string, int64, error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return "", 0, err
+	}
+	if key == "" {
+		key = rand.Text()
+	}
+	if len(key) < minVolumeKey || model.Printable(key, maxVolumeKey) != key {
+		return "", 0, model.InvalidField("key", "it is not one line of %d to %d bytes", minVolumeKey, maxVolumeKey)
+	}
+	store, ok := r.Store.(VolumeKeyKeeper)
+	if !ok {
+		return "", 0, model.Errorf(model.Unavailable, "this server cannot store a key")
+	}
+	r.volumeKey.changing.Lock()
+	defer r.volumeKey.changing.Unlock()
+	revision, err := r.Mutate(ctx, func(View, *Writes) error { // first, so that there is no change without an audit
+		if have := r.volumeKey.get(); have != "" && have != key && !replace {
+			return model.Errorf(model.Conflict, "there is a key already, which its backups need: save it with "+
+				"muster volume key show, and then use --replace")
+		}
+		return nil
+	})
+	if err == nil {
+		err = store.SaveVolumeBackupKey(ctx, key)
+	}
+	if err != nil {
+		return "", 0, err
+	}
+	r.volumeKey.key.Store(key)
+	return key, revision, nil
+}
+
+// RevealVolumeBackupKey returns the key, and records that in the audit. NOT_FOUND: there is none.
+func (r *Registry) RevealVolumeBackupKey(ctx context.Context, reason string) (string, int64, error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return "", 0, err
+	}
+	key, p := r.volumeKey.get(), model.PrincipalOf(ctx)
+	p.Target = reason
+	revision, err := r.Mutate(model.WithPrincipal(ctx, p), func(View, *Writes) error {
+		if key == "" {
+			return model.Errorf(model.NotFound, noVolumeKey)
+		}
+		return nil
+	})
+	return key, revision, err
+}
+
+const noVolumeKey = "there is no key for volume backups: run muster volume key create, or, for existing backups, " +
+	"muster volume key import"
+
+// checkTarget refuses a job that needs the repositories if they are not set up.
+func (r *Registry) checkTarget() error {
+	switch {
+	case !r.HasVolumeTarget:
+		return model.Errorf(model.Conflict, "the server has no place for volume backups: start it with "+
+			"--volume-backup-to DIRECTORY or s3://BUCKET/PREFIX")
+	case r.volumeKey.get() == "":
+		return model.Errorf(model.Conflict, noVolumeKey)
+	}
+	return nil
+}

@@ -1,0 +1,191 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/apps"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// Recovery is the result of RecoverApp.
+type Recovery struct {
+	App      *model.App
+	Jobs     []*model.VolumeJob // one for each node to which volumes are restored
+	Revision int64
+}
+
+// RecoverApp gives up the replicas of an app on nodes that are not HEALTHY, and restores their volumes elsewhere. The
+// replicas start again when the jobs have succeeded. A node that returns stops its replicas, and renames its
+// volumes. CONFLICT: nothing is lost, or a volume has no backup; NO_CAPACITY: no other node fits.
+func (r *Registry) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recovery, error) {
+	out := &Recovery{}
+	var err error
+	_, out.Revision, err = r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (_ *model.VolumeJob, err error) {
+		a, err := apps.ChangeableApp(v, in.ID)
+		if err != nil {
+			return nil, err
+		}
+		groups := lostVolumes(v, a, !in.Empty)
+		replicas := lostReplicas(v, a, groups)
+		if len(groups)+len(replicas) == 0 {
+			return nil, nothingLost(v, a)
+		}
+		if out.Jobs, err = r.recoverVolumes(v, w, groups, &in); err != nil {
+			return nil, err
+		}
+		for _, s := range replicas {
+			s = s.Clone()
+			s.Replica = new(*s.Replica)
+			s.Replica.Abandoned = true
+			w.Service(s, "its app is recovered elsewhere")
+			r.fleet.BeginRemoval(v, w, s.Clone(), "its app is recovered elsewhere")
+		}
+		out.App = a.Clone()
+		r.apps.WriteChangedApp(w, out.App, "a recovery was requested")
+		return nil, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func nothingLost(v View, a *model.App) error {
+	if volumes.IsRecovering(v, a) {
+		return model.Errorf(model.Conflict, "%s is being recovered already: see muster volume jobs", core.AppPath(a))
+	}
+	return model.Errorf(model.Conflict, "no replica or volume of %s is on a node that is UNHEALTHY or gone, so "+
+		"there is nothing to recover. To return to a backup, stop the app and run muster volume restore",
+		core.AppPath(a))
+}
+
+// lostVolumes returns sets with only their lost volumes in BackedUp. Replicas that share a volume are in one set.
+// together adds the volumes that were backed up together with a lost one.
+func lostVolumes(v View, a *model.App, together bool) (groups []volumes.Set) {
+	for _, whole := range volumes.SetsOf(v, a) {
+		set := whole
+		set.BackedUp = slices.DeleteFunc(slices.Clone(set.BackedUp), func(name string) bool {
+			if j := volumes.RestoreOf(v, name); j != nil {
+				n := v.NodeByUID(j.NodeUID)
+				return n != nil && n.Status == model.Healthy
+			}
+			return volumes.WhereLost(v, name) == ""
+		})
+		for _, name := range set.BackedUp {
+			for _, other := range backedUpWith(v, whole, name, "") {
+				if together && !slices.Contains(set.BackedUp, other.Name) {
+					set.BackedUp = append(set.BackedUp, other.Name)
+				}
+			}
+		}
+		switch shares := len(volumes.NamesOf(set.Release.Spec.Volumes)) > 0; {
+		case len(set.BackedUp) == 0:
+		case shares && len(groups) > 0:
+			groups[0].BackedUp = append(groups[0].BackedUp, set.BackedUp...)
+		default:
+			groups = append(groups, set)
+		}
+	}
+	return groups
+}
+
+// lostReplicas returns the replicas on silent nodes that belong to the app, or mount its lost volumes.
+func lostReplicas(v View, a *model.App, groups []volumes.Set) (replicas []*model.Service) {
+	for other := range v.Apps() {
+		for s := range v.ReplicasOf(other.ID) {
+			i := v.AnyInstance(s.InstanceID)
+			if s.Gone() || s.Replica.Abandoned {
+				continue
+			}
+			uses := slices.ContainsFunc(groups, func(set volumes.Set) bool {
+				return slices.ContainsFunc(set.BackedUp, func(name string) bool { return volumes.IsMounted(i, name) })
+			})
+			if n := v.NodeByUID(i.NodeUID); uses || other.ID == a.ID && (n == nil || n.Status != model.Healthy) {
+				replicas = append(replicas, s)
+			}
+		}
+	}
+	return replicas
+}
+
+// recoverVolumes restores each group of volumes on a node that has room for its replica.
+func (r *Registry) recoverVolumes(
+	v View, w *Writes, groups []volumes.Set, in *model.RecoverAppInput,
+) ([]*model.VolumeJob, error) {
+	jobs := []*model.VolumeJob{}
+	if len(groups) == 0 {
+		return jobs, nil
+	}
+	if in.Empty {
+		next := model.VolumeJobIDOf(v.Meta().Sequences[model.VolumeJobSequence] + 1)
+		for _, set := range groups {
+			for _, name := range set.BackedUp {
+				r.replaceCopies(v, w, model.JobVolume{As: name, KeptAs: r.keptName(name, next)}, "")
+			}
+		}
+		return jobs, nil
+	}
+	if in.Backup != "" && len(groups) > 1 {
+		return nil, separateBackups()
+	}
+	placer := r.apps.NewPlacer(v, groups[0].App)
+	for _, set := range groups {
+		volumes, err := chooseBackups(v, set, in.Backup)
+		if err := cmp.Or(err, r.checkTarget()); err != nil {
+			return nil, err
+		}
+		n, err := recoveryNode(placer, v, set, in.NodeID)
+		if err != nil {
+			return nil, err
+		}
+		j := r.newJob(v, model.RestoreJob, n, len(jobs))
+		j.AppID, j.Replica = set.App.ID, set.Number
+		j.Volumes = volumes
+		jobs = append(jobs, j)
+	}
+	return jobs, r.restore(v, w, jobs...)
+}
+
+// chooseBackups returns the volumes of a set for a restore. id is a backup of any of them; empty: the newest.
+func chooseBackups(v View, set volumes.Set, id string) (volumes []model.JobVolume, err error) {
+	for _, name := range set.BackedUp {
+		if len(backupsOf(v, name)) == 0 {
+			return nil, model.Errorf(model.Conflict, "the server knows no backup of the volume %s: wait for its "+
+				"node, search with muster volume list-backups %[1]s --scan, or start without the data with --empty",
+				name)
+		}
+		o := model.JobVolume{Name: name, Backup: id, As: name}
+		if id == "" {
+			volumes = append(volumes, o)
+		} else if hasBackup(v.VolumeRecord(name), id) {
+			volumes = append(backedUpWith(v, set, name, id), o)
+		}
+	}
+	switch len(volumes) {
+	case len(set.BackedUp):
+		return volumes, nil
+	case 0:
+		return nil, model.Errorf(model.NotFound, "there is no backup %s: see muster volume list-backups %s",
+			id, set.BackedUp[0])
+	}
+	return nil, separateBackups()
+}
+
+func separateBackups() error {
+	return model.InvalidField("backup", "several volumes are lost that were not backed up together; to choose their "+
+		"backups, stop the app and run muster volume restore for each")
+}
+
+// recoveryNode returns a node for a replica whose lost volumes are restored there.
+func recoveryNode(p *apps.Placer, v View, set volumes.Set, id *string) (pinned *model.Node, err error) {
+	if id != nil {
+		if pinned, err = resticNode(v, id, nil); err != nil {
+			return nil, err
+		}
+	}
+	return p.PlaceRecovery(v, set, pinned, lacksRestic)
+}

@@ -1,0 +1,229 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// RestoreVolume restores a backup as a volume. Volumes that have its name are renamed and kept, on every node. No
+// instance can be launched with the volume meanwhile. Without As and Alone, the volumes that were backed up together
+// with it are restored too. CONFLICT: an instance uses one of them.
+func (r *Registry) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (*model.VolumeJob, int64, error) {
+	return r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (*model.VolumeJob, error) {
+		name := cmp.Or(in.As, in.Name)
+		if err := cmp.Or(r.checkTarget(), checkUnused(v, name)); err != nil {
+			return nil, err
+		}
+		n, err := resticNode(v, in.NodeID, func(n *model.Node) bool {
+			return volumes.IsOnNode(v, n, name) || volumes.DirectoryStatus(v, n, name) != model.VolumePresent
+		})
+		if err != nil {
+			return nil, err
+		}
+		j := r.newJob(v, model.RestoreJob, n, 0)
+		j.Volumes = []model.JobVolume{{Name: in.Name, Backup: in.Backup, As: name}}
+		if name == in.Name && !in.Alone {
+			j.Volumes = append(j.Volumes, backedUpWith(v, volumes.SetOf(v, name), name, in.Backup)...)
+		}
+		for _, o := range j.Volumes[1:] {
+			if err := checkUnused(v, o.Name); err != nil {
+				return nil, err
+			}
+		}
+		return j, r.restore(v, w, j)
+	})
+}
+
+// backedUpWith returns the other volumes of a set that have a backup of the same moment as a backup of one volume. With
+// an empty id, any backup counts, and the node chooses the newest moment that is complete.
+func backedUpWith(v View, set volumes.Set, name, id string) (others []model.JobVolume) {
+	for _, other := range set.BackedUp {
+		for _, b := range backupsOf(v, other) {
+			matches := func(own model.VolumeBackup) bool { return own.At.Equal(b.At) && (id == "" || own.ID == id) }
+			if other == name || !slices.ContainsFunc(backupsOf(v, name), matches) {
+				continue
+			}
+			o := model.JobVolume{Name: other, As: other}
+			if id != "" {
+				o.Backup = b.ID
+			}
+			others = append(others, o)
+			break
+		}
+	}
+	return others
+}
+
+func backupsOf(v View, name string) []model.VolumeBackup {
+	if o := v.VolumeRecord(name); o != nil {
+		return o.Backups
+	}
+	return nil
+}
+
+// checkUnused refuses a volume that instances use, unless they are being removed from silent nodes.
+func checkUnused(v View, name string) error {
+	for n := range volumes.NodesWithVolumes(v) {
+		for i := range volumes.UsersOf(v, n.UID, name) {
+			s := core.ReplicaIn(v, i)
+			switch ending := i.Desired == model.WantTerminated || core.EndsWithService(v, i.ID); {
+			case ending && n.Status != model.Healthy, volumes.IsSetAside(v, n.UID, name):
+			case s != nil && !ending:
+				return model.Errorf(model.Conflict, "the volume %s is used by %s: run muster app stop %s --wait "+
+					"first, or restore under another name with --as", name, s.Name,
+					core.AppPath(v.App(s.Replica.AppID)))
+			default:
+				return model.Errorf(model.Conflict, "the volume %s is used by instance %s: wait until that is "+
+					"TERMINATED, or restore under another name with --as", name, i.ID)
+			}
+		}
+	}
+	return nil
+}
+
+// restore enqueues new restores. They supersede unfinished restores on lost nodes.
+func (r *Registry) restore(v View, w *Writes, jobs ...*model.VolumeJob) error {
+	for _, j := range jobs {
+		if err := r.prepareRestore(v, j); err != nil {
+			return err
+		}
+		r.enqueue(v, w, j)
+	}
+	for _, j := range jobs { // afterwards, because this takes further ids
+		for _, o := range j.Volumes {
+			if other := volumes.RestoreOf(v, o.As); other != nil {
+				w.Then(func(v View, w *Writes) error { return r.supersede(v, w, other.ID, j.ID) })
+			}
+		}
+	}
+	return nil
+}
+
+// prepareRestore names the temporary and the kept volumes of a new restore, unless it conflicts with another job.
+func (r *Registry) prepareRestore(v View, j *model.VolumeJob) error {
+	if len(j.Volumes) > model.MaxJobVolumes {
+		return model.Errorf(model.Limit, "%d volumes are more than the %d that one job restores: restore them one "+
+			"by one with muster volume restore", len(j.Volumes), model.MaxJobVolumes)
+	}
+	for k := range j.Volumes {
+		o := &j.Volumes[k]
+		o.Temporary, o.KeptAs = volumes.TemporaryName(v, j, k), r.keptName(o.As, j.ID)
+		if volumes.IsSetAside(v, j.NodeUID, o.As) {
+			return model.Errorf(model.Conflict, "node %s has yet to rename its old volume %s: see muster volume "+
+				"jobs, or choose another node", j.Node, o.As)
+		}
+		other := volumes.RestoreOf(v, o.As)
+		if other == nil {
+			continue
+		}
+		if n := v.NodeByUID(other.NodeUID); n != nil && n.Status == model.Healthy {
+			return model.Errorf(model.Conflict, "the volume %s is being restored by %s: wait for that, or cancel it",
+				o.As, other.ID)
+		}
+	}
+	return nil
+}
+
+// supersede fails a restore on a lost node, which may have given the volumes their names already.
+func (r *Registry) supersede(v View, w *Writes, id, by string) error {
+	if j := v.VolumeJob(id); !j.Ended() {
+		r.endJob(v, w, j.Clone(), "its node is lost, and "+by+" supersedes it")
+		for _, o := range j.Volumes {
+			// Without an id, because either the former or the restored volume may have the name.
+			r.setAside(w, j.NodeUID, model.JobVolume{As: o.As, KeptAs: r.keptName(o.As, by)})
+		}
+	}
+	return nil
+}
+
+// keptName returns the name for a volume that a restore replaces, such as db.kept-20260102-7.
+func (r *Registry) keptName(name, job string) string {
+	suffix := ".kept-" + r.Opts.Now().UTC().Format("20060102") + strings.TrimPrefix(job, "job")
+	return name[:min(len(name), model.MaxNameBytes-len(suffix))] + suffix
+}
+
+// install gives the downloaded volumes of a job, which must be a copy, their names. From now on they are the only ones
+// with these names.
+func (r *Registry) install(v View, w *Writes, j *model.VolumeJob) {
+	j.Task, j.StatusReason = model.RenameTask, "putting the volume in place"
+	w.VolumeJob(j, j.StatusReason)
+	for _, o := range j.Volumes {
+		r.replaceCopies(v, w, o, j.NodeUID)
+	}
+}
+
+// adoptRestored gives a node the identities of the volumes that a restore has put in place. It returns why the restore
+// has failed, or "".
+func adoptRestored(v View, w *Writes, j *model.VolumeJob) (failure string) {
+	n := v.NodeByUID(j.NodeUID)
+	for _, o := range j.Volumes {
+		identity := volumes.FoundIdentity(n, o.As)
+		if record := v.VolumeRecord(o.As); record != nil && volumes.IsOtherVolume(v, n, o.As) {
+			identity.ID, identity.Used = record.VolumeID, true
+			failure = "the restored volume " + o.As + " is gone from its node: check its disk, and restore again"
+		}
+		volumes.SetIdentity(w, n.UID, identity, "its volume "+o.As+" was restored")
+	}
+	return failure
+}
+
+// maxSuperseded limits the ids of former copies in the record of a volume.
+const maxSuperseded = 32
+
+// replaceCopies makes a node the home of a volume; empty: it has none. The copies on other nodes are set aside.
+func (r *Registry) replaceCopies(v View, w *Writes, o model.JobVolume, home model.NodeUID) {
+	var kept []model.KeptVolume
+	var former []string
+	id := ""
+	for n := range v.Nodes() { // also removed ones, which can return after they are forgotten
+		found := volumes.FoundIdentity(n, o.As)
+		former = append(former, n.VolumeIdentity(o.As).ID, found.ID)
+		// An empty directory without an id may be a mount point, and has nothing to keep.
+		renames := n.HasVolume(o.As) && !volumes.IsSetAside(v, n.UID, o.As) && (!found.Empty || n.UID == home)
+		if renames {
+			kept = append(kept, model.KeptVolume{Name: o.KeptAs, Node: n.ID})
+		}
+		if n.UID == home {
+			id = n.VolumeIdentity(o.Temporary).Found
+			continue
+		}
+		volumes.SetIdentity(w, n.UID, found, "its volume "+o.As+" was given up")
+		if renames {
+			r.setAside(w, n.UID, model.JobVolume{As: o.As, KeptAs: o.KeptAs, VolumeID: found.ID})
+		}
+	}
+	w.Then(func(v View, w *Writes) error {
+		volumes.ChangeRecord(v, w, o.As, "the volume was replaced", func(record *model.VolumeRecord) {
+			all := slices.Clone(record.Superseded)
+			for _, old := range append(former, record.VolumeID) {
+				if old != "" && !slices.Contains(all, old) {
+					all = append(all, old)
+				}
+			}
+			record.Superseded = all[max(len(all)-maxSuperseded, 0):]
+			record.Home, record.VolumeID = home, id
+			record.Kept = slices.Concat(record.Kept, kept)
+			record.Failure = ""
+		})
+		return nil
+	})
+}
+
+// setAside orders a node to rename a volume, however long it stays away.
+func (r *Registry) setAside(w *Writes, uid model.NodeUID, o model.JobVolume) {
+	o.Name = o.As
+	w.Then(func(v View, w *Writes) error {
+		if n := v.NodeByUID(uid); n != nil && !volumes.IsSetAside(v, uid, o.As) {
+			j := r.newJob(v, model.SetAsideJob, n, 0)
+			j.Volumes = []model.JobVolume{o}
+			r.startJob(v, w, j)
+		}
+		return nil
+	})
+}

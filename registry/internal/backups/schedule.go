@@ -1,0 +1,253 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// The longest pauses before a scheduled backup or verification that has failed is tried again.
+const (
+	backupRetry = 5 * time.Minute
+	verifyRetry = time.Hour
+)
+
+// Run advances jobs, records where the volumes of apps are, and starts scheduled jobs, until ctx ends.
+func (r *Registry) Run(ctx context.Context) error {
+	return controller.Loop{Pass: r.reconcileVolumes}.Run(ctx)
+}
+
+func (r *Registry) reconcileVolumes(ctx context.Context) time.Duration {
+	work := r.withVolumes.Take(ctx, r.Hub)
+	v := r.View()
+	for j := range v.VolumeJobs() {
+		r.advanceJob(ctx, j)
+	}
+	ofApps := map[string]bool{}
+	for _, a := range appsToExamine(v, work) {
+		for _, set := range volumes.SetsOf(v, a) {
+			r.withVolumes.Add(a.ID) // its backups become due by time alone
+			for _, name := range set.BackedUp {
+				ofApps[name] = true
+			}
+			r.reconcileSet(ctx, set)
+		}
+	}
+	for o := range v.VolumeRecords() {
+		if len(o.Superseded) > 0 {
+			r.CommitIfChanged(ctx, func(v View, w *Writes) error { return r.setAsideReturned(v, w, o.Name) })
+		}
+		if !ofApps[o.Name] && (o.App != "" || o.Every > 0) && !usedBy(v, o) {
+			r.reconcileSet(ctx, volumes.Set{Mounted: []string{o.Name}, BackedUp: []string{o.Name}})
+		}
+	}
+	if v.Meta().Sequences[model.VolumeJobSequence] > 0 {
+		r.CommitIfChanged(ctx, removeTemporaries)
+	}
+	return r.Opts.SweepInterval
+}
+
+// appsToExamine returns the apps that had volumes in the last pass or have changed since, oldest first.
+func appsToExamine(v View, work controller.Work[model.AppID]) (due []*model.App) {
+	if work.All {
+		return slices.Collect(v.Apps())
+	}
+	for _, c := range work.Changes {
+		if c.App != nil {
+			work.Keys[c.App.ID] = true
+		}
+	}
+	for id := range work.Keys {
+		if a := v.App(id); a != nil {
+			due = append(due, a)
+		}
+	}
+	slices.SortFunc(due, func(a, b *model.App) int {
+		return cmp.Compare(state.SequenceNumber(string(a.ID)), state.SequenceNumber(string(b.ID)))
+	})
+	return due
+}
+
+// advanceJob starts a job whose turn has come, fails one whose node is lost, and deletes an old one.
+func (r *Registry) advanceJob(ctx context.Context, seen *model.VolumeJob) {
+	decided, failure := false, ""
+	if seen.Kind == model.VerifyJob && seen.Service != "" && !seen.Ended() {
+		decided, failure = r.judgeChecks(ctx, r.View(), seen)
+	}
+	r.CommitIfChanged(ctx, func(v View, w *Writes) error {
+		j := v.VolumeJob(seen.ID)
+		if j == nil || j.Revision != seen.Revision {
+			return nil
+		}
+		switch n, restored := v.NodeByUID(j.NodeUID), v.Condition(model.Restored); {
+		case j.Ended():
+			if r.Opts.Now().Sub(*j.EndedAt) >= r.Opts.TerminatedTTL {
+				w.ForgetVolumeJob(j, "ended a while ago")
+			}
+		case n == nil:
+			r.endJob(v, w, j.Clone(), "its node is gone")
+		case j.Kind == model.SetAsideJob && (n.Status == model.Removed || n.Forgotten):
+			r.followNode(v, w, j, n)
+		case j.Kind == model.SetAsideJob && j.Volumes[0].VolumeID == "" && hasLiveReplica(v, n, j.Volumes[0].Name):
+			r.endJob(v, w, j.Clone(), "the volume on "+string(n.ID)+" is a newer one, which an app uses")
+		case j.Task == model.RenameTask: // the node may have done it, so it waits for the node
+		case n.Status != model.Healthy:
+			r.endJob(v, w, j.Clone(), "its node "+string(n.ID)+" is "+string(n.Status))
+		case restored != nil && restored.Status == model.Holds && j.Revision < restored.Revision:
+			r.endJob(v, w, j.Clone(), "the server was restored from a backup")
+		case decided:
+			r.endJob(v, w, j.Clone(), failure)
+		case j.Status == model.JobWaiting && blockedBy(v, j) == nil:
+			r.startJob(v, w, j.Clone())
+		}
+		return nil
+	})
+}
+
+// reconcileSet updates the records of a set, and starts its backup or verification when that is due.
+func (r *Registry) reconcileSet(ctx context.Context, set volumes.Set) {
+	r.CommitIfChanged(ctx, func(v View, w *Writes) error {
+		for _, name := range set.BackedUp {
+			noteOwner(v, w, set, name)
+		}
+		return nil
+	})
+	r.CommitIfChanged(ctx, func(v View, w *Writes) error {
+		for j := range v.OpenVolumeJobs() {
+			checks := j.Kind == model.VerifyJob && j.Service != ""
+			if j.Kind != model.SetAsideJob && !checks && volumes.IsInJob(j, set.BackedUp[0]) {
+				return nil
+			}
+		}
+		now := state.Stamp(r.Opts.Now())
+		if verificationDue(v, set, now) { // first, because backups may be due all the time
+			if _, err := r.verify(v, w, set); err != nil {
+				noteRefusal(v, w, set, func(o *model.VolumeRecord) {
+					o.Verification = &model.Verification{At: now, Reason: err.Error()}
+				})
+			}
+		} else if backupDue(v, set, now) {
+			if _, err := r.backUp(v, w, set); err != nil && model.CodeOf(err) != model.NotFound {
+				noteRefusal(v, w, set, func(o *model.VolumeRecord) { o.Failure = err.Error() })
+			}
+		}
+		return nil
+	})
+}
+
+func noteRefusal(v View, w *Writes, set volumes.Set, note func(*model.VolumeRecord)) {
+	for _, name := range set.BackedUp {
+		volumes.ChangeRecord(v, w, name, "a scheduled job cannot start", note)
+	}
+}
+
+// noteOwner records the node, the app and the schedule of a volume. Of several apps, one with a schedule counts.
+func noteOwner(v View, w *Writes, set volumes.Set, name string) {
+	volumes.ChangeRecord(v, w, name, "its node, app or schedule has changed", func(o *model.VolumeRecord) {
+		if set.App == nil {
+			if o.App != "" {
+				o.App, o.Every = "", 0
+			}
+			return
+		}
+		volumes.UpdateHome(v, o)
+		every, path := set.Policy(v).Every, core.AppPath(set.App)
+		if o.Home != "" && o.Owner != path {
+			o.Owner = volumes.OwnerOf(v, name)
+		}
+		if o.Home == "" || o.App != path && o.App != "" && (o.Every > 0 || every == 0) && usedBy(v, o) {
+			return
+		}
+		o.App, o.Every = path, every
+	})
+}
+
+// usedBy reports whether the app that a record names still has the volume.
+func usedBy(v View, o *model.VolumeRecord) bool {
+	a := v.AppAt(o.App)
+	return a != nil && slices.ContainsFunc(volumes.SetsOf(v, a),
+		func(set volumes.Set) bool { return slices.Contains(set.BackedUp, o.Name) })
+}
+
+// scheduled returns the records of a set that follow its schedule.
+func scheduled(v View, set volumes.Set) (records []*model.VolumeRecord) {
+	for _, name := range set.BackedUp {
+		o := v.VolumeRecord(name)
+		if o != nil && o.Every > 0 && (set.App == nil || o.App == core.AppPath(set.App)) {
+			records = append(records, o)
+		}
+	}
+	return records
+}
+
+// isDue reports whether an interval has passed since a time, which may be nil. A time far in the future is from a wrong
+// clock.
+func isDue(last *time.Time, interval time.Duration, now time.Time) bool {
+	return last == nil || now.Sub(*last).Abs() >= interval
+}
+
+func backupDue(v View, set volumes.Set, now time.Time) bool {
+	return slices.ContainsFunc(scheduled(v, set), func(o *model.VolumeRecord) bool {
+		interval := o.Every
+		if o.Failure != "" {
+			interval = min(interval, backupRetry)
+		}
+		if set.App != nil && set.App.Status == model.AppDeploying { // a pause could fail the release
+			return o.AttemptedAt != nil && isDue(o.AttemptedAt, 2*o.Every, now)
+		}
+		return isDue(o.AttemptedAt, interval, now)
+	})
+}
+
+func verificationDue(v View, set volumes.Set, now time.Time) bool {
+	every := set.Policy(v).VerifyEvery
+	if every == 0 || set.App != nil && set.App.RollsOut() {
+		return false
+	}
+	for j := range v.OpenVolumeJobs() {
+		if j.Kind == model.VerifyJob && volumes.IsInJob(j, set.BackedUp[0]) {
+			return false
+		}
+	}
+	for _, name := range set.Mounted {
+		if o := v.VolumeRecord(name); o == nil || len(o.Backups) == 0 {
+			return false
+		}
+	}
+	return slices.ContainsFunc(scheduled(v, set), func(o *model.VolumeRecord) bool {
+		test := cmp.Or(o.Verification, &model.Verification{})
+		return isDue(&test.At, every, now) || !test.Restorable && isDue(&test.At, verifyRetry, now)
+	})
+}
+
+// removeTemporaries orders nodes to delete the temporary volumes of jobs that have ended.
+func removeTemporaries(v View, w *Writes) error {
+	prefix := volumes.TemporaryPrefix(v)
+	for n := range v.LiveNodes() {
+		var unused []string
+		for _, name := range n.Volumes {
+			rest, temporary := strings.CutPrefix(name, prefix)
+			number, _, _ := strings.Cut(rest, "-")
+			if !temporary || !n.HasVolume(name) || core.Count(volumes.UsersOf(v, n.UID, name)) > 0 {
+				continue
+			}
+			if j := v.VolumeJob("job-" + number); j == nil || j.Ended() {
+				unused = append(unused, name)
+			}
+		}
+		if len(unused) > 0 {
+			after := n.Clone()
+			after.RemovingVolumes = core.Sorted(append(after.RemovingVolumes, unused...))
+			w.AssignNode(after, "temporary volumes of jobs are removed")
+		}
+	}
+	return nil
+}

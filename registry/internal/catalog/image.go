@@ -1,0 +1,172 @@
+package catalog
+
+import (
+	"context"
+	"reflect"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Image returns the server's image of that name, else the image pulled from that reference, else nil.
+func (r *Registry) Image(name string) *model.Image { return r.namedImage(r.View(), name) }
+
+func (r *Registry) namedImage(v View, name string) *model.Image {
+	if i := v.Image(name); i != nil {
+		return i
+	}
+	return r.referenced(v, name)
+}
+
+// SharedSize returns the bytes of an image that the server stores for other images too.
+func (r *Registry) SharedSize(i *model.Image) (shared int64) {
+	own := map[string]int64{}
+	if i.OCI != nil {
+		for _, l := range i.OCI.Layers {
+			own[l.Digest] = l.Size
+		}
+	}
+	for other := range r.View().Images() {
+		switch {
+		case other.Name == i.Name:
+		case other.Digest == i.Digest:
+			return i.Size
+		case other.OCI != nil:
+			for _, l := range other.OCI.Layers {
+				shared += own[l.Digest]
+				delete(own, l.Digest)
+			}
+		}
+	}
+	return shared
+}
+
+// StoredLayers returns those of the digests whose layers the server has, so that an import can leave them out.
+func (r *Registry) StoredLayers(ctx context.Context, digests []string) ([]string, error) {
+	if err := r.mayPull(ctx); err != nil {
+		return nil, err
+	}
+	if len(digests) > model.MaxReported {
+		return nil, model.InvalidField("digests",
+			"there are %d, at most %d are allowed", len(digests), model.MaxReported)
+	}
+	return r.ImageSource.HasLayers(digests), nil
+}
+
+// Images returns a page of the server's images in order of their name.
+func (r *Registry) Images(page model.PageInput) (*model.ImageConnection, error) {
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after, err := core.ParseNamedCursor(page.After, core.ImageEdge, func(name string) bool {
+		return r.Image(name) != nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	v := r.View()
+	images, info := core.TakePage(state.Where(v.ImagesFrom(after), func(i *model.Image) bool {
+		return i.Name != after
+	}),
+		limit, after, func(i *model.Image) string { return core.ImageEdge + i.Name })
+	c := &model.ImageConnection{
+		Edges:    make([]*model.ImageEdge, 0, len(images)),
+		PageInfo: info,
+		Count:    func() int { return core.Count(v.Images()) },
+	}
+	for _, i := range images {
+		c.Edges = append(c.Edges, &model.ImageEdge{Cursor: core.EdgeCursor(core.ImageEdge + i.Name), Node: i})
+	}
+	return c, nil
+}
+
+// PutImage gives a stored archive a name. If the name belonged to another archive, it moves; instances launched from
+// that archive are not affected. Importing the same archive again changes nothing.
+func (r *Registry) PutImage(ctx context.Context, in model.Image) (*model.Image, int64, error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, 0, err
+	}
+	if err := model.CheckImageName("name", in.Name); err != nil {
+		return nil, 0, err
+	}
+	if err := model.CheckDigest("digest", in.Digest); err != nil {
+		return nil, 0, err
+	}
+	in.Source = model.Printable(in.Source, model.MaxReasonBytes)
+	var out *model.Image
+	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+		before := v.Image(in.Name)
+		if before != nil && before.Digest == in.Digest && reflect.DeepEqual(before.OCI, in.OCI) {
+			out = before
+			return nil
+		}
+		next := in
+		next.ImportedAt = state.Stamp(r.Opts.Now())
+		out = &next
+		reason := "imported"
+		if before != nil {
+			reason = "imported anew"
+		}
+		if in.OCI != nil && in.OCI.Reference != "" {
+			reason = "pulled"
+		}
+		w.Image(out, reason)
+		return nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return out, revision, nil
+}
+
+// RemoveImage deletes an image's name, so that no new instance can be launched from it. It returns the image and the
+// number of instances that still use its archive, which is retained until they are terminated.
+func (r *Registry) RemoveImage(
+	ctx context.Context, name string,
+) (out *model.Image, usedBy int, revision int64, err error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, 0, 0, err
+	}
+	if err := model.CheckImageName("name", name); err != nil {
+		return nil, 0, 0, err
+	}
+	revision, err = r.Mutate(ctx, func(v View, w *Writes) error {
+		if out = r.namedImage(v, name); out == nil {
+			return model.Errorf(model.NotFound, "there is no image %q: see the list of images", name)
+		}
+		usedBy = core.Count(state.Where(v.Instances(),
+			func(i *model.Instance) bool { return i.ImageDigest == out.Digest && i.Status != model.Terminated }))
+		gone := *out
+		w.ForgetImage(&gone, "removed")
+		return nil
+	})
+	if err != nil {
+		return nil, 0, 0, err
+	}
+	return out, usedBy, revision, nil
+}
+
+// ImageDigests returns the digests of all archives in use: those of images, of instances that are not terminated, and
+// of the releases that apps run or can roll back to.
+func (r *Registry) ImageDigests() map[string]bool { return DigestsInUse(r.View()) }
+
+// DigestsInUse returns the digests of the images that the server must retain.
+func DigestsInUse(v View) map[string]bool {
+	needed := map[string]bool{}
+	for release := range core.PinnedReleases(v) {
+		if release.ImageDigest != "" {
+			needed[release.ImageDigest] = true
+		}
+	}
+	for i := range v.Images() {
+		needed[i.Digest] = true
+	}
+	for i := range v.Instances() {
+		if i.ImageDigest != "" && i.Status != model.Terminated {
+			needed[i.ImageDigest] = true
+		}
+	}
+	return needed
+}

@@ -1,0 +1,219 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/imageref"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// launchWait is the time for which a launch waits for the pull of its image.
+const launchWait = 3 * time.Second
+
+// FindImage returns the server's image that a name or reference means in a launch, or nil. A name that the server or a
+// node has wins over a reference.
+func (r *Registry) FindImage(v View, name string) *model.Image {
+	if i := v.Image(name); i != nil {
+		return i
+	}
+	if name == model.DefaultImage || IsLocalImage(v, name) {
+		return nil
+	}
+	return r.referenced(v, name)
+}
+
+// referenced returns the image that was pulled from a reference, or nil.
+func (r *Registry) referenced(v View, reference string) *model.Image {
+	ref, err := imageref.Parse(reference)
+	if err != nil {
+		return nil
+	}
+	if i := v.Image(imageName(ref, r.Opts.DefaultRegistry)); i != nil || ref.Digest == "" {
+		return i
+	}
+	for i := range v.Images() {
+		if i.Digest == ref.Digest && i.OCI != nil {
+			return i
+		}
+	}
+	return nil
+}
+
+// IsLocalImage reports whether a node has an image of this name.
+func IsLocalImage(v View, name string) bool {
+	for n := range v.LiveNodes() {
+		if n.HasImage(name, "") {
+			return true
+		}
+	}
+	return false
+}
+
+// ProvideImage pulls the image of a launch if the cluster lacks it. While the pull continues, the error has its id as
+// the detail "pulling".
+func (r *Registry) ProvideImage(ctx context.Context, in *model.LaunchInstanceInput) error {
+	v, plain := r.View(), model.CheckName("image", in.Image) == nil
+	if in.Image == model.DefaultImage || r.FindImage(v, in.Image) != nil || IsLocalImage(v, in.Image) {
+		return nil
+	}
+	// With Queue or without nodes, a plain name waits for an import or for a node that has it.
+	_, bad := imageref.Parse(in.Image)
+	if plain && (bad != nil || in.Queue || core.Count(v.LiveNodes()) == 0 || r.Opts.DefaultRegistry == "") {
+		return nil
+	}
+	pulled, _, err := r.pullImage(ctx, model.PullImageInput{Reference: in.Image, Wait: new(launchWait)}, true)
+	if known, ok := errors.AsType[*model.Error](err); ok && plain {
+		return model.InvalidField("image", "%s; it cannot be pulled either: %s", noImage(v, in.Image), known.Message)
+	}
+	if err != nil || pulled.Image != nil {
+		return err
+	}
+	return &model.Error{
+		Code: model.Unavailable,
+		Message: fmt.Sprintf("the server is pulling %s (%d of %d MiB): repeat the request, or follow it with pullImage",
+			pulled.Reference, pulled.Bytes>>20, pulled.Total>>20),
+		Details: map[string]any{"pulling": pulled.ID},
+	}
+}
+
+// CheckImage refuses an image that neither the server nor a node has. With Queue it accepts any name, because the image
+// may be imported while the instance waits.
+func CheckImage(v View, in *model.LaunchInstanceInput) error {
+	if in.Queue || IsLocalImage(v, in.Image) || core.Count(v.LiveNodes()) == 0 { // NO_CAPACITY explains the last better
+		return nil
+	}
+	return model.InvalidField("image", "%s; use one of these, or import it", noImage(v, in.Image))
+}
+
+// noImage says that the cluster lacks an image, and which ones it has.
+func noImage(v View, name string) string {
+	var names []string
+	for n := range v.LiveNodes() {
+		for _, ref := range n.Images {
+			if !strings.Contains(ref, "@") { // a reference with a digest is a copy of a server's image
+				names = append(names, ref)
+			}
+		}
+	}
+	for image := range v.Images() {
+		names = append(names, image.Name)
+	}
+	slices.Sort(names)
+	have := "none"
+	if names = slices.Compact(names); len(names) > 0 {
+		have = strings.Join(names[:min(len(names), 20)], ", ")
+	}
+	if len(names) > 20 {
+		have += ", …"
+	}
+	return fmt.Sprintf("neither a node nor the server has the image %q (available: %s)", name, have)
+}
+
+// ApplyImage gives a new instance what its image determines. An OCI image is pinned at once, because the settings of
+// the instance and of its service follow from it.
+func (r *Registry) ApplyImage(v View, i *model.Instance, in *model.LaunchInstanceInput) error {
+	image := r.FindImage(v, in.Image)
+	if err := CheckEnvNames(i.EnvNames, image); err != nil {
+		return err
+	}
+	if image == nil || image.OCI == nil {
+		if len(in.Entrypoint) > 0 {
+			return model.InvalidField("entrypoint",
+				"it replaces the entrypoint of an OCI image, and %s is none; give the whole command instead", in.Image)
+		}
+		if image == nil {
+			return CheckImage(v, in)
+		}
+		return nil
+	}
+	config := &image.OCI.Config
+	i.BaseImage, i.ImageDigest, i.ImageArchitectures = image.Name, image.Digest, image.OCI.Architectures
+	i.Labels = config.WithLabels(i.Labels)
+	return addImageVolumes(v, i, i.Name, config.Unmounted(in.Volumes))
+}
+
+// CheckEnvNames refuses variables with a dot, except for the programs of an OCI image. image may be nil.
+func CheckEnvNames(names []string, image *model.Image) error {
+	if n := slices.IndexFunc(names, core.HasDot); n >= 0 && (image == nil || image.OCI == nil || image.Boot) {
+		return model.InvalidField("env", "%q cannot be the name of a variable with this image; "+
+			"use letters, digits and underscores, with no digit first", names[n])
+	}
+	return nil
+}
+
+// addImageVolumes mounts a volume at each path. Their names begin with owner.
+func addImageVolumes(v View, i *model.Instance, owner string, paths []string) error {
+	for _, path := range paths {
+		name, err := ImageVolume(v, owner, path)
+		if err != nil {
+			return err
+		}
+		i.Volumes = append(i.Volumes, model.VolumeMount{Name: name, Path: path})
+	}
+	return model.CheckVolumeMounts("volumes", i.Volumes)
+}
+
+// ImageVolume returns the volume for a VOLUME of an instance's image. An instance gets the volume of its predecessor of
+// the same name, but only when that is gone: two databases would destroy it.
+func ImageVolume(v View, owner, path string) (string, error) {
+	name := model.ImageVolume(owner, path)
+	for other := range v.Instances() {
+		uses := slices.ContainsFunc(other.Volumes, func(m model.VolumeMount) bool { return m.Name == name })
+		switch {
+		case !uses || other.Status == model.Terminated || volumes.IsAbandoned(v, other) ||
+			volumes.IsSetAside(v, other.NodeUID, name):
+		case isBeforeDeployOf(v, other, owner):
+		case other.Status == model.Terminating || core.EndsWithService(v, other.ID):
+			return "", model.Errorf(model.Conflict, "the volume %s still belongs to instance %s, which is being "+
+				"removed: try again when it is TERMINATED, to continue with its data", name, other.ID)
+		default:
+			return "", model.Errorf(model.Conflict, "the image keeps %s in the volume %s, which instance %s uses: "+
+				"to continue with its data, remove that first; for a second copy, choose another name",
+				path, name, other.ID)
+		}
+	}
+	return name, nil
+}
+
+// isBeforeDeployOf reports whether an instance runs the beforeDeploy of the app whose first replica is owner.
+func isBeforeDeployOf(v View, i *model.Instance, owner string) bool {
+	a := volumes.AppOf(v, i)
+	return a != nil && core.ReplicaIn(v, i).Replica.Number == 0 && volumes.ReplicaPrefix(a, 1) == owner
+}
+
+// PinnedImage returns the digest and the architectures of the image that an instance gets when it is placed. The digest
+// is empty for an image of a node.
+func PinnedImage(v View, i *model.Instance) (digest string, architectures []string) {
+	image := v.Image(i.BaseImage)
+	switch {
+	case i.ImageDigest != "" && (image == nil || image.Digest != i.ImageDigest):
+		return i.ImageDigest, i.ImageArchitectures
+	case image == nil:
+		return "", nil
+	case image.OCI == nil:
+		return image.Digest, nil
+	}
+	return image.Digest, image.OCI.Architectures
+}
+
+// WhyUnfit returns the reason against a node that cannot run an image with these architectures, or "".
+func WhyUnfit(n *model.Node, architectures []string) string {
+	if architectures == nil {
+		return ""
+	}
+	if reason := core.MissingFeature(n, []string{model.FeatureOCIImages}); reason != "" {
+		return reason
+	}
+	if !slices.Contains(architectures, n.Architecture()) {
+		return fmt.Sprintf("it is %s, and the server has the image for %s: pull or import the image again",
+			n.Architecture(), strings.Join(architectures, " and "))
+	}
+	return ""
+}

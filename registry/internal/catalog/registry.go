@@ -1,0 +1,31 @@
+package catalog
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Short names for the parameters of mutations.
+type (
+	View   = state.View
+	Writes = state.Writes
+)
+
+// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Registry struct {
+	*core.Core
+
+	Pulls pulls
+	tags  tags
+}
+
+// New returns the area. It starts nothing.
+func New(c *core.Core) *Registry {
+	r := &Registry{Core: c}
+	r.Pulls.queue = make(chan func(context.Context), maxPulls)
+	r.Pulls.jobs = map[string]*pull{}
+	r.tags.latest = map[string]*tagLookup{}
+	return r
+}

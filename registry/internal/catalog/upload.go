@@ -1,0 +1,46 @@
+package catalog
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// RetainUpload retains the upload that a deployUrl names, if any.
+func (r *Registry) RetainUpload(deployURL string) error {
+	if checksum := model.UploadChecksum(deployURL); checksum != "" && r.Uploads != nil {
+		return r.Uploads.Retain(checksum)
+	}
+	return nil
+}
+
+// UsesUpload reports whether a service or an app in the caller's scope needs an upload. For the key of a node, only
+// the services on that node count.
+func (r *Registry) UsesUpload(ctx context.Context, checksum string) bool {
+	v, node := r.ViewFor(ctx), model.PrincipalOf(ctx).NodeUID
+	for s := range v.ServicesUsing(checksum) {
+		if node == "" || node == state.NodeOf(v.AnyInstance(s.InstanceID)) {
+			return true
+		}
+	}
+	for release := range core.PinnedReleases(v) {
+		if node == "" && model.UploadChecksum(release.Spec.DeployURL) == checksum {
+			return true
+		}
+	}
+	return false
+}
+
+// AuditUpload records in the audit log that the caller has stored an upload.
+func (r *Registry) AuditUpload(ctx context.Context, u model.Upload) error {
+	p := model.PrincipalOf(ctx)
+	_, err := r.Commits.Submit(ctx, p.Actor(), r.WithKeyCheck(p, func(_ View, w *Writes) error {
+		e := r.NewAuditEntry(p)
+		e.Outcome, e.Reason = model.AuditDone, u.URL
+		w.Audit(e)
+		return nil
+	}))
+	return err
+}

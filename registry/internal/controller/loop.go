@@ -1,0 +1,62 @@
+package controller
+
+import (
+	"context"
+	"time"
+
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// RetryAfter is the usual time until the next pass, if a commit has failed or an object waits for time to pass.
+const RetryAfter = time.Second
+
+const (
+	// These pauses collect several changes, or several wake-ups, for one pass.
+	changePause = 20 * time.Millisecond
+	wakePause   = 200 * time.Millisecond
+	// restFactor limits a busy loop's share of a core: it pauses this many times as long as it has worked.
+	restFactor = 4
+)
+
+// Loop runs the passes of a controller, one at a time.
+type Loop struct {
+	// Pass does the work, and returns the longest time until the next pass.
+	Pass func(context.Context) time.Duration
+	// Hub starts a pass after each commit, and Wake after each value. Both may be nil.
+	Hub  *watch.Hub
+	Wake <-chan struct{}
+	// LongestRest limits the pause after a long pass, which may only have waited for the database.
+	LongestRest time.Duration
+}
+
+// Run runs the first pass at once, and returns nil when ctx ends.
+func (l Loop) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		var changed <-chan struct{}
+		if l.Hub != nil {
+			changed = l.Hub.Changed() // requested before the pass reads the state, so that no change is missed
+		}
+		began := time.Now()
+		next := l.Pass(ctx)
+		rest := min(restFactor*time.Since(began), l.LongestRest)
+		select {
+		case <-ctx.Done():
+		case <-changed:
+			_ = Sleep(ctx, max(changePause, rest))
+		case <-l.Wake:
+			_ = Sleep(ctx, max(wakePause, rest))
+		case <-time.After(next):
+		}
+	}
+	return nil
+}
+
+// Sleep waits.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}

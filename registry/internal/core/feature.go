@@ -1,0 +1,69 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// RequiredFeatures returns the features that an agent needs to run these services in the instance. It skips nil
+// services.
+func RequiredFeatures(i *model.Instance, services ...*model.Service) (features []string) {
+	writable := func(m model.VolumeMount) bool { return m.Name != "" && !m.ReadOnly }
+	healthCheck := func(c model.Check) bool { return c.Kind == model.HealthCheck || c.StartPeriod > 0 }
+	if len(i.AddedCapabilities) > 0 {
+		features = append(features, model.FeatureOCIImages)
+	}
+	if i.Lease > 0 {
+		features = append(features, model.FeatureLeases)
+	}
+	for _, s := range services {
+		if s == nil || s.Gone() {
+			continue
+		}
+		if s.StopSignal != "" || slices.ContainsFunc(s.Checks, healthCheck) || slices.ContainsFunc(s.EnvNames, HasDot) {
+			features = append(features, model.FeatureOCIImages)
+		}
+		if s.SharedPort() != "" {
+			features = append(features, model.FeatureSharedPorts)
+		}
+		if s.Restart.OnCheck {
+			features = append(features, model.FeatureRestartOnCheck)
+		}
+		// Deploying into an existing instance with volumes works with every agent.
+		if s.OwnsInstance && slices.ContainsFunc(i.Volumes, writable) {
+			features = append(features, model.FeatureServiceVolumes)
+		}
+		if model.UploadChecksum(s.DeployURL) != "" {
+			features = append(features, model.FeatureUploads)
+		}
+	}
+	return features
+}
+
+// HasDot reports whether the name of a variable contains a dot.
+func HasDot(name string) bool { return strings.Contains(name, ".") }
+
+// MissingFeature returns the reason against a node that lacks one of the features, or "".
+func MissingFeature(n *model.Node, features []string) string {
+	for _, feature := range features {
+		if !slices.Contains(n.Features, feature) {
+			return fmt.Sprintf("its agent lacks the feature %s: upgrade muster on the node", feature)
+		}
+	}
+	return ""
+}
+
+// CheckFeatures refuses a new service that the agent of its instance cannot run.
+func CheckFeatures(v View, i *model.Instance, s *model.Service) error {
+	n := v.NodeByUID(i.NodeUID)
+	if n == nil {
+		return nil // placement checks the services of a waiting instance
+	}
+	if reason := MissingFeature(n, RequiredFeatures(i, s)); reason != "" {
+		return model.Errorf(model.Conflict, "instance %s is on node %s, and %s", i.ID, n.ID, reason)
+	}
+	return nil
+}

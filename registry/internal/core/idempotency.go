@@ -1,0 +1,60 @@
+package core
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Request is a requestId with the input that it was first sent with.
+type Request struct {
+	principal, id string
+	input         any
+	hash          string
+	ttl           time.Duration
+	now           time.Time
+}
+
+// NewRequest returns nil when the request has no requestId.
+func (r *Core) NewRequest(p model.Principal, id string, input any) *Request {
+	if id == "" {
+		return nil
+	}
+	return &Request{
+		principal: p.Identity(), id: id, input: input, hash: hashOf(CanonicalInput(input)),
+		ttl: r.Opts.RequestTTL, now: state.Stamp(r.Opts.Now()),
+	}
+}
+
+// EarlierResult returns the id of the object that the same request created before, or "" for a new request. CONFLICT:
+// the requestId was used with another input.
+func (o *Request) EarlierResult(v View) (string, error) {
+	if o == nil {
+		return "", nil
+	}
+	before := v.Request(o.principal, o.id)
+	switch {
+	case before == nil || o.now.Sub(before.At) >= o.ttl:
+		return "", nil
+	case before.Hash != o.hash && before.Hash != hashOf(firstFormat(o.input)):
+		return "", model.Errorf(model.Conflict,
+			"the requestId %q was already used with a different input, which created %s: use a new requestId",
+			o.id, before.ObjectID)
+	}
+	return before.ObjectID, nil
+}
+
+// Record stores the request with the id of the object that it has created.
+func (o *Request) Record(w *Writes, objectID string) {
+	if o != nil {
+		w.Request(&model.Request{Principal: o.principal, RequestID: o.id, Hash: o.hash, ObjectID: objectID, At: o.now})
+	}
+}
+
+func hashOf(text []byte) string {
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:])
+}

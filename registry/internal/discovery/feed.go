@@ -1,0 +1,134 @@
+package discovery
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// FeedUpdater is a Feed that accepts differences. Any other Feed gets all entries after each change.
+type FeedUpdater interface {
+	core.Feed
+	// Update changes the set of published entries. It publishes new and changed entries, and deletes the removed ones
+	// at once. It is called only after Keep, and must not block.
+	Update(changed []core.FeedEntry, removed []*model.Registration)
+}
+
+// Foreign is a change of an entry that another publisher wrote into the feed.
+type Foreign struct {
+	Subject string
+	Entry   *model.Registration // nil: the entry is gone
+	Origin  string
+	Reason  string // why the entry is gone
+}
+
+// feedState records whether the feed can be reached. It is not part of the state.
+type feedState struct {
+	mu       sync.Mutex
+	complete bool
+	asOf     time.Time
+	reason   string
+	since    time.Time
+}
+
+// FeedSynced records that all entries of other publishers are known up to now.
+func (r *Registry) FeedSynced() {
+	r.FeedState.mu.Lock()
+	defer r.FeedState.mu.Unlock()
+	r.FeedState.complete, r.FeedState.asOf, r.FeedState.reason = true, r.Opts.Now(), ""
+}
+
+// FeedLost records that the feed cannot be reached, and why.
+func (r *Registry) FeedLost(reason string) {
+	r.FeedState.mu.Lock()
+	defer r.FeedState.mu.Unlock()
+	if r.FeedState.complete || r.FeedState.since.IsZero() {
+		r.FeedState.since, r.FeedState.asOf = r.Opts.Now(), r.Opts.Now()
+	}
+	r.FeedState.complete, r.FeedState.reason = false, reason
+}
+
+func (f *feedState) status(now time.Time) (complete bool, asOf time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.complete {
+		return true, now
+	}
+	return false, f.asOf
+}
+
+// feedPatience is the minimum time without the feed that becomes a condition. Short interruptions are normal at a start
+// and while a NATS server restarts.
+const feedPatience = 5 * time.Second
+
+// WhyLost returns why the feed has been unreachable for at least feedPatience, and since when. The reason is empty
+// otherwise.
+func (f *feedState) WhyLost(now time.Time) (reason string, since time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if now.Sub(f.since) < feedPatience {
+		return "", f.since
+	}
+	return f.reason, f.since
+}
+
+// TakeForeign stores entries of other publishers in one commit. A refresh that changes nothing causes no change.
+func (r *Registry) TakeForeign(ctx context.Context, news []Foreign) error {
+	return r.MutateAsSystem(ctx, func(v View, w *Writes) error {
+		for _, n := range news {
+			r.takeForeign(v, w, n)
+		}
+		return nil
+	})
+}
+
+func (r *Registry) takeForeign(v View, w *Writes, n Foreign) {
+	key := model.ForeignEntryKey(n.Subject)
+	before := v.Entry(key)
+	if n.Entry == nil {
+		if before != nil {
+			w.ForgetEntry(before.Clone(), n.Reason)
+		}
+		return
+	}
+	if before != nil && sameRegistration(&before.Registration, n.Entry) && before.Origin == n.Origin {
+		return
+	}
+	w.Entry(&model.Entry{
+		Key: key, Registration: *n.Entry, Origin: n.Origin, Subject: n.Subject, Owners: []string{},
+		Status: model.EntryRegistered, RegisteredAt: state.Stamp(r.Opts.Now()),
+	}, "registered by others")
+}
+
+// ForeignSubjects returns the sorted subjects of all entries of other publishers. A resync compares them with the feed.
+func (r *Registry) ForeignSubjects() []string {
+	var subjects []string
+	for e := range r.View().Entries() {
+		if !e.Own {
+			subjects = append(subjects, e.Subject)
+		}
+	}
+	slices.Sort(subjects)
+	return subjects
+}
+
+func sameRegistration(a, b *model.Registration) bool {
+	return a.Cluster == b.Cluster && a.Protocol == b.Protocol && a.Service == b.Service && a.Address == b.Address &&
+		core.EqualPointees(a.Port, b.Port) && a.Priority == b.Priority &&
+		len(a.Annotations) == len(b.Annotations) && a.Annotations.Matches(b.Annotations) &&
+		(a.TTL == b.TTL || a.TTL != nil && b.TTL != nil && *a.TTL == *b.TTL)
+}
+
+// VerifyFeed compares the discovery feed with the entries that this cluster should have there. With repair, it corrects
+// the differences. CONFLICT: this server publishes nothing.
+func (r *Registry) VerifyFeed(ctx context.Context, repair bool) ([]model.FeedFinding, error) {
+	if r.Feed == nil {
+		return nil, model.Errorf(model.Conflict, "this server publishes nothing")
+	}
+	return r.Feed.Verify(ctx, repair)
+}

@@ -1,0 +1,70 @@
+package fleet
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// checkOutputs holds the last output of each check. It is not part of the state, so an update is no change.
+type checkOutputs struct {
+	mu sync.RWMutex
+	of map[model.ServiceID][]model.CheckResult
+	// bad has the last results that were not OK, which explain a flap after the check has recovered.
+	bad map[model.ServiceID][]model.CheckResult
+}
+
+// Store stores the results of a service's checks, without the values of its variables.
+func (o *checkOutputs) Store(id model.ServiceID, results []model.CheckResult, envs ...model.Map) {
+	results = slices.Clone(results)
+	for k := range results {
+		results[k].Output = model.Storable(core.HideValues(results[k].Output, envs...), model.MaxOutputBytes)
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.of == nil {
+		o.of, o.bad = map[model.ServiceID][]model.CheckResult{}, map[model.ServiceID][]model.CheckResult{}
+	}
+	o.of[id] = results
+	var bad []model.CheckResult
+	for _, c := range results {
+		if c.Status != model.CheckOK && c.Output != "" {
+			bad = append(bad, c)
+		}
+	}
+	if bad != nil {
+		o.bad[id] = bad
+	}
+}
+
+// FailedChecks returns the last results of a service's checks that were not OK.
+func (o *checkOutputs) FailedChecks(id model.ServiceID) []model.CheckResult {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	return o.bad[id]
+}
+
+// Forget deletes the results of a service.
+func (o *checkOutputs) Forget(id model.ServiceID) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	delete(o.of, id)
+	delete(o.bad, id)
+}
+
+// onto returns the service's check results with the output and time of the last run.
+func (o *checkOutputs) onto(s *model.Service) []model.CheckResult {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	out := slices.Clone(s.CheckResults)
+	for i := range out {
+		for _, c := range o.of[s.ID] {
+			if c.Name == out[i].Name {
+				out[i].Output, out[i].At = c.Output, c.At
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,161 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// DrainNode cordons a node and waits until its instances end. Apps move their replicas away. At the deadline it stops
+// the remaining instances. Each step is a change of the node: draining, deadline passed, drained. Draining again moves
+// the deadline. UncordonNode cancels the drain, and does not start instances again.
+func (r *Registry) DrainNode(ctx context.Context, in model.DrainNodeInput) (*model.Node, int64, error) {
+	if err := model.CheckText("reason", in.Reason, model.MaxReasonBytes); err != nil {
+		return nil, 0, err
+	}
+	if in.Deadline != nil && *in.Deadline < 0 {
+		return nil, 0, model.InvalidField("deadline",
+			"%s is in the past; use a duration such as 10m, or 0s to stop all instances now", *in.Deadline)
+	}
+	return r.ChangeNode(ctx, in.ID, func(_ View, w *Writes, n *model.Node) (*model.Node, error) {
+		now := state.Stamp(r.Opts.Now())
+		after := n.Clone()
+		after.Schedulable, after.Drain = false, &model.Drain{Since: now}
+		if n.Drain != nil {
+			after.Drain.Since = n.Drain.Since
+		}
+		reason := "draining until no instance runs"
+		if in.Deadline != nil {
+			deadline := now.Add(*in.Deadline)
+			after.Drain.Deadline = &deadline
+			reason = "draining until " + deadline.Format(time.RFC3339)
+		}
+		if in.Reason != "" {
+			reason += ": " + in.Reason
+		}
+		w.Node(after, reason)
+		return after, nil
+	})
+}
+
+// drainStep is a node whose drain is complete or has reached its deadline.
+type drainStep struct {
+	node *model.Node
+	busy []*model.Instance // instances that still run there
+}
+
+// drainSteps returns the drains that are complete or have reached their deadline.
+func drainSteps(v View, now time.Time) (due []drainStep) {
+	for n := range v.LiveNodes() {
+		if n.Drain == nil || n.Drain.Done != nil {
+			continue
+		}
+		d := drainStep{node: n}
+		for i := range v.InstancesOn(n.UID) {
+			awaited := !n.Drain.Removes || n.Status == model.Healthy && core.ReplicaIn(v, i) != nil
+			if i.Reserved && i.Status != model.Unknown && awaited {
+				d.busy = append(d.busy, i)
+			}
+		}
+		late := n.Drain.Deadline != nil && !now.Before(*n.Drain.Deadline) && !n.Drain.Stopping
+		if len(d.busy) == 0 || late {
+			due = append(due, d)
+		}
+	}
+	return due
+}
+
+// drainStep completes a drain, or stops the remaining instances at its deadline.
+func (r *Registry) drainStep(v View, w *Writes, d drainStep, now time.Time) {
+	after := d.node.Clone()
+	drain := *d.node.Drain
+	after.Drain = &drain
+	if len(d.busy) == 0 && drain.Removes {
+		after.Drain = nil
+		r.heartbeats.TakeNodeOut(v, w, after, model.Removed, "removed after its replicas had moved")
+		return
+	}
+	if len(d.busy) == 0 {
+		at := state.Stamp(now)
+		drain.Done = &at
+		w.Node(after, "drained: no instance runs on the node")
+		return
+	}
+	drain.Stopping = true
+	w.Node(after, fmt.Sprintf("the drain's deadline has passed: stopping the remaining instances (%d)", len(d.busy)))
+	for _, i := range d.busy {
+		if i.Status != model.Running && i.Status != model.Provisioning {
+			continue // it is ending already
+		}
+		r.stop(v, w, i, "its node is drained")
+	}
+}
+
+// drains reports whether clients may have looked the service up. It must then continue for DrainFor before it ends.
+func drains(s *model.Service, i *model.Instance) bool {
+	return s.Status == model.ServiceRunning && mayHaveClients(s) &&
+		s.DrainFor > 0 && i != nil && i.Status == model.Running
+}
+
+// mayHaveClients reports whether the service has or had entries in the discovery feed, or a share of its app's port.
+func mayHaveClients(s *model.Service) bool {
+	return len(s.RegisterWhenStable) > 0 && !s.NeverPublished || s.SharedPort() != "" && s.Replica.Serving
+}
+
+// drainService returns until when a service continues that is to stop or restart, or nil when it ends at once. Another
+// order during the drain does not extend it.
+func drainService(s *model.Service, i *model.Instance, now time.Time) *time.Time {
+	switch until := ahead(s.DrainUntil, now); {
+	case drains(s, i):
+		return new(now.Add(s.DrainFor))
+	case until == nil && i != nil && mayHaveClients(s):
+		return ahead(i.DrainUntil, now) // it continues with its instance
+	default:
+		return until
+	}
+}
+
+// drainInstance returns until when an instance continues that is to stop or restart: the latest time of its services,
+// or nil when it ends at once.
+func (r *Registry) drainInstance(v View, i *model.Instance) *time.Time {
+	now := state.Stamp(r.Opts.Now())
+	var until *time.Time
+	for _, s := range v.ServicesOf(i.ID) {
+		if s.Gone() {
+			continue
+		}
+		if at := drainService(s, i, now); at != nil && (until == nil || at.After(*until)) {
+			until = at
+		}
+	}
+	return until
+}
+
+// ahead returns t if it is in the future, otherwise nil.
+func ahead(t *time.Time, now time.Time) *time.Time {
+	if t == nil || !t.After(now) {
+		return nil
+	}
+	return t
+}
+
+// draining appends the duration of the drain to the reason of a status.
+func (r *Registry) draining(reason string, until *time.Time) string {
+	if until == nil {
+		return reason
+	}
+	return reason + "; draining for " + until.Sub(state.Stamp(r.Opts.Now())).Round(time.Second/10).String()
+}
+
+// DrainTimeLeft returns how much of a drain is left. It returns at most the whole duration, so a clock that is set back
+// does not extend a drain.
+func DrainTimeLeft(until *time.Time, whole time.Duration, now time.Time) time.Duration {
+	if until == nil {
+		return 0
+	}
+	return min(max(until.Sub(now), 0), whole)
+}

@@ -1,0 +1,363 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// Instance returns the instance, or nil when there is none.
+func (r *Registry) Instance(scope state.Scope, id model.InstanceID) *model.Instance {
+	return r.ViewOf(scope).Instance(id)
+}
+
+// Instances returns a page of the instances in order of their number.
+func (r *Registry) Instances(
+	scope state.Scope, f *model.InstanceFilter, page model.PageInput,
+) (*model.InstanceConnection, error) {
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after, err := core.ParseCursor(page.After, naming.IsInstanceID)
+	if err != nil {
+		return nil, err
+	}
+	v := r.ViewOf(scope)
+	f, err = ResolveInstanceFilter(v, f)
+	if err != nil {
+		return nil, err
+	}
+	id := model.InstanceID(after)
+	past := func(i *model.Instance) bool {
+		return after == "" || slices.Compare(state.InstanceNumber(i.ID), state.InstanceNumber(id)) > 0
+	}
+	from, all := v.InstancesFrom(id), v.Instances()
+	if f != nil && f.NodeUID != "" {
+		all = v.InstancesOn(f.NodeUID)
+		from = all
+	} else if f != nil && f.Name != nil && !naming.IsInstanceID(*f.Name) {
+		all = v.InstancesNamed(*f.Name)
+		from = all
+	}
+	instances, info := core.TakePage(state.Where(from, func(i *model.Instance) bool { return past(i) && f.Matches(i) }),
+		limit, after,
+		func(i *model.Instance) string { return string(i.ID) })
+	c := &model.InstanceConnection{
+		Edges:    make([]*model.InstanceEdge, 0, len(instances)),
+		PageInfo: info,
+		Count:    func() int { return core.Count(state.Where(all, f.Matches)) },
+	}
+	for _, i := range instances {
+		c.Edges = append(c.Edges, &model.InstanceEdge{Cursor: core.EdgeCursor(string(i.ID)), Node: i})
+	}
+	return c, nil
+}
+
+// ResolveInstanceFilter replaces the node id of a filter by the node's uid.
+func ResolveInstanceFilter(v View, f *model.InstanceFilter) (*model.InstanceFilter, error) {
+	if f == nil || f.NodeID == nil {
+		return f, nil
+	}
+	uid, err := core.ResolveNodeUID(v, f.NodeID)
+	if err != nil {
+		return nil, err
+	}
+	resolved := *f
+	resolved.NodeUID = uid
+	return &resolved, nil
+}
+
+// LaunchInstance creates an instance and places it on a node. If no node fits and Queue is set, the instance waits for
+// one. It returns after the commit; the node provisions the instance afterwards. A repeated requestId returns the
+// instance that it created, in its present state.
+func (r *Registry) LaunchInstance(ctx context.Context, in model.LaunchInstanceInput) (*model.Instance, int64, error) {
+	if err := in.Validate(); err != nil {
+		return nil, 0, err
+	}
+	request := r.NewRequest(model.PrincipalOf(ctx), in.RequestID, in)
+	var out *model.Instance
+	if in.Queue && in.NodeID == nil && !state.ScopeOf(ctx).All() {
+		return nil, 0, model.InvalidField("nodeId",
+			"a key that is limited to some nodes cannot queue an instance for any node; specify a node, or omit queue")
+	}
+	if earlier, err := request.EarlierResult(r.View()); earlier == "" && err == nil {
+		if err := r.catalog.ProvideImage(ctx, &in); err != nil {
+			return nil, 0, err
+		}
+	}
+	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+		v.Scope = state.ScopeOf(ctx)
+		earlier, err := request.EarlierResult(v)
+		if err != nil {
+			return err
+		}
+		if earlier != "" {
+			if out = v.Instance(model.InstanceID(earlier)); out == nil {
+				return model.Errorf(model.NotFound,
+					"the instance %s that this requestId launched was terminated a while ago: use a new requestId",
+					earlier)
+			}
+			return nil
+		}
+		if out, err = r.launch(v, &in, nil); err != nil {
+			return err
+		}
+		if out.Status == model.Pending {
+			w.Instance(out, out.StatusReason)
+		} else {
+			w.Assign(out, "launched")
+		}
+		request.Record(w, string(out.ID))
+		return nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return out, revision, nil
+}
+
+// launch returns a new instance, placed or waiting. service is the service to deploy into it, or nil.
+func (r *Registry) launch(v View, in *model.LaunchInstanceInput, service *model.Service) (*model.Instance, error) {
+	i := r.NewInstance(v, in)
+	if in.NodeID != nil {
+		n := v.LiveNode(*in.NodeID)
+		if n == nil {
+			return nil, &model.Error{
+				Code:    model.NotFound,
+				Field:   "nodeId",
+				Message: core.NodeNotFound(*in.NodeID).Message,
+			}
+		}
+		i.PinnedNode = n.UID
+	}
+	if err := r.catalog.ApplyImage(v, i, in); err != nil {
+		return nil, err
+	}
+	verdict := r.PlaceInstance(v, i, service)
+	switch {
+	case verdict.Node != nil:
+		return i, nil
+	case !in.Queue || verdict.Never:
+		return nil, NoCapacityError(i, verdict)
+	}
+	if n := core.Count(v.InstancesIn(model.Pending)); n >= r.Opts.MaxPending {
+		return nil, &model.Error{
+			Code: model.Limit,
+			Message: fmt.Sprintf("%d instances already wait for a node: add nodes, "+
+				"or terminate some of these instances", n),
+			Details: map[string]any{"limit": "max-pending"},
+		}
+	}
+	i.Status, i.StatusReason = model.Pending, "no node fits yet"
+	return i, nil
+}
+
+// NewInstance returns an instance for an input, without a node.
+func (r *Registry) NewInstance(v View, in *model.LaunchInstanceInput) *model.Instance {
+	size := in.Size()
+	now := state.Stamp(r.Opts.Now())
+	i := &model.Instance{
+		ID: model.InstanceIDOf(v.Meta().Sequences[model.InstanceSequence] + 1), Name: in.Name,
+		Type: size.Type, CPULimit: size.CPULimit, MemLimitMB: size.MemLimitMB, BaseImage: in.Image,
+		Command: slices.Clone(in.Command), EnvNames: model.EnvNamesOf(in.Env), Env: core.OrEmpty(in.Env),
+		Labels: core.OrEmpty(in.Labels), NodeSelector: core.OrEmpty(in.NodeSelector),
+		Volumes: append([]model.VolumeMount{}, in.Volumes...), DiskLimitMB: in.DiskLimitMB,
+		Desired: model.WantRunning, CreatedAt: now,
+	}
+	i.Entrypoint = slices.Clone(in.Entrypoint)
+	if added, _ := model.ParseCapabilities("capabilities", in.Capabilities); added != 0 { // validated
+		i.AddedCapabilities = added.Names()
+	}
+	if i.Name == "" {
+		i.Name = string(i.ID)
+	}
+	if i.Command == nil {
+		i.Command = []string{}
+	}
+	if i.EnvNames == nil {
+		i.EnvNames = []string{}
+	}
+	if in.QueueTimeout != nil {
+		deadline := now.Add(*in.QueueTimeout)
+		i.QueueDeadline = &deadline
+	}
+	return i
+}
+
+// StartInstance starts an instance that was stopped or has failed, on its node and with a new generation. It changes
+// nothing if the instance runs.
+func (r *Registry) StartInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
+		switch i.Status {
+		case model.Running, model.Provisioning, model.Pending:
+			return i, nil
+		case model.Stopped, model.Failed:
+			return r.begin(v, w, i, "a start was requested")
+		}
+		return nil, refused(i, "started")
+	})
+}
+
+// RestartInstance stops an instance and starts it with a new generation.
+func (r *Registry) RestartInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
+		switch i.Status {
+		case model.Running, model.Provisioning, model.Stopped, model.Failed:
+			return r.begin(v, w, i, "a restart was requested")
+		}
+		return nil, refused(i, "restarted")
+	})
+}
+
+// begin starts a new generation of an instance on its node. NO_CAPACITY: the instance had released its capacity, and it
+// no longer fits.
+func (r *Registry) begin(v View, w *Writes, i *model.Instance, reason string) (*model.Instance, error) {
+	if i.NodeUID == "" {
+		return nil, model.Errorf(model.Conflict,
+			"instance %s was never placed on a node: terminate it and launch a new one", i.ID)
+	}
+	if i.StatusReason == model.LeaseExpired && i.Lease == 0 { // it was adopted after a restore
+		return nil, model.Errorf(model.Conflict,
+			"instance %s was a replica of an exclusive app, which replaces it: terminate it", i.ID)
+	}
+	next := i.Clone()
+	if !i.Reserved {
+		again := RequestedSize(i)
+		again.Pinned, again.Selector, again.Mounts.Homes = i.NodeUID, nil, volumes.HomeNodes(v, i)
+		if verdict := r.ChooseNode(v, again); verdict.Node == nil {
+			return nil, NoCapacityError(i, verdict)
+		}
+	}
+	if err := r.network.RenewAddress(v, next); err != nil {
+		return nil, err
+	}
+	next.DrainUntil = r.drainInstance(v, i)
+	next.Generation++
+	next.Machine = core.MachineName(v, next)
+	next.Status, next.StatusReason, next.Desired, next.Reserved = model.Provisioning, "", model.WantRunning, true
+	next.PID, next.ExitCode, next.StartedAt, next.EndedAt, next.Output = nil, nil, nil, nil, ""
+	w.Assign(next, r.draining(reason, next.DrainUntil))
+	return next, nil
+}
+
+// StopInstance stops an instance, which keeps its id and its disk. If it has ended already, only its desired state
+// changes.
+func (r *Registry) StopInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
+		switch i.Status {
+		case model.Running, model.Provisioning:
+		case model.Stopping, model.Stopped, model.Failed:
+			if i.Desired == model.WantStopped {
+				return i, nil
+			}
+		default:
+			return nil, refused(i, "stopped")
+		}
+		return r.stop(v, w, i, "a stop was requested"), nil
+	})
+}
+
+// stop orders a node to stop an instance after its services have drained.
+func (r *Registry) stop(v View, w *Writes, i *model.Instance, reason string) *model.Instance {
+	next := i.Clone()
+	next.Desired, next.DrainUntil = model.WantStopped, r.drainInstance(v, i)
+	reason = r.draining(reason, next.DrainUntil)
+	if i.Status == model.Running || i.Status == model.Provisioning {
+		next.Status, next.StatusReason = model.Stopping, reason
+	}
+	w.Assign(next, reason)
+	return next
+}
+
+// TerminateInstance deletes an instance and its disk. The instance is TERMINATING until its node confirms that nothing
+// of it is left.
+func (r *Registry) TerminateInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
+		return r.BeginTermination(v, w, i, "termination was requested"), nil
+	})
+}
+
+// BeginTermination deletes an instance, unless its termination has begun.
+func (r *Registry) BeginTermination(v View, w *Writes, i *model.Instance, reason string) *model.Instance {
+	if i.Status == model.Terminating || i.Status == model.Terminated {
+		return i
+	}
+	next := i.Clone()
+	next.Desired = model.WantTerminated
+	n := v.NodeByUID(i.NodeUID)
+	if n == nil || !n.Live() {
+		r.heartbeats.MarkTerminated(next, reason)
+		w.Instance(next, next.StatusReason)
+		return next
+	}
+	next.DrainUntil = r.drainInstance(v, i)
+	next.Status, next.StatusReason = model.Terminating, r.draining(reason, next.DrainUntil)
+	w.Assign(next, next.StatusReason)
+	return next
+}
+
+// AdoptInstance takes an UNKNOWN instance and its services under management. It is then treated like an instance that
+// was launched here, and keeps running or stays stopped as it was found. For a managed instance, it adopts the UNKNOWN
+// services in it.
+func (r *Registry) AdoptInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
+		if i.Status != model.Unknown {
+			if some, err := r.adoptServices(v, w, i); some || err != nil {
+				return i, err
+			}
+			return nil, model.Errorf(model.Conflict,
+				"instance %s is %s: only UNKNOWN instances can be adopted", i.ID, i.Status)
+		}
+		next := i.Clone()
+		next.Status, next.StatusReason, next.Desired = model.Running, "adopted", model.WantRunning
+		if !i.Reserved {
+			next.Status, next.Desired = model.Stopped, model.WantStopped
+		}
+		w.Assign(next, "adopted")
+		_, err := r.adoptServices(v, w, next)
+		return next, err
+	})
+}
+
+// changeInstance runs a mutation of one instance in the caller's scope.
+func (r *Registry) changeInstance(
+	ctx context.Context, id model.InstanceID, change func(View, *Writes, *model.Instance) (*model.Instance, error),
+) (*model.Instance, int64, error) {
+	if err := model.CheckID("id", string(id)); err != nil {
+		return nil, 0, err
+	}
+	var out *model.Instance
+	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+		v.Scope = state.ScopeOf(ctx)
+		id, err := core.ResolveInstanceID(v, id)
+		if err != nil {
+			return err
+		}
+		i := v.Instance(id)
+		if i == nil {
+			return core.InstanceNotFound(id)
+		}
+		out, err = change(v, w, i)
+		return err
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return out, revision, nil
+}
+
+func refused(i *model.Instance, verb string) *model.Error {
+	if i.Status == model.Unknown {
+		return model.Errorf(model.Conflict,
+			"instance %s is UNKNOWN and cannot be %s: run muster instance adopt %s first", i.ID, verb, i.ID)
+	}
+	return model.Errorf(model.Conflict,
+		"instance %s is %s and cannot be %s: wait until its status changes, or terminate it", i.ID, i.Status, verb)
+}

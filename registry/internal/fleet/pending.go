@@ -1,0 +1,38 @@
+package fleet
+
+import (
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/scheduler"
+)
+
+// PendingBecause returns why each node refuses a waiting instance now, in order of the nodes' ids and limited to
+// `first` nodes in the caller's scope. It returns nil when the instance does not wait, and an empty list just before it
+// is placed.
+func (r *Registry) PendingBecause(scope state.Scope, i *model.Instance, first *int) ([]*model.Refusal, error) {
+	limit, err := model.PageInput{First: first}.Limit()
+	if err != nil || i.Status != model.Pending {
+		return nil, err
+	}
+	v := r.ViewOf(scope)
+	need := NeedOf(v, i)
+	ports := need.Refuse
+	need.Refuse = func(n *model.Node) string {
+		if ports != nil {
+			if reason := ports(n); reason != "" {
+				return reason
+			}
+		}
+		if r.network.FreeAddress(v, n, nil) == "" {
+			return noAddress
+		}
+		return ""
+	}
+	out := []*model.Refusal{}
+	for refusal := range scheduler.Refusals(need, CandidateNodes(v), r.Opts.Scheduler) {
+		if out = append(out, &refusal); len(out) == limit {
+			break
+		}
+	}
+	return out, nil
+}

@@ -1,0 +1,165 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/network"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+	"github.com/muster-cloud/muster/registry/scheduler"
+)
+
+// listedRefusals limits the number of nodes whose reasons a NO_CAPACITY error lists.
+const listedRefusals = 100
+
+// noAddress is the reason of a node whose free addresses still belong to instances that were terminated recently.
+const noAddress = "all of its addresses are in use or were in use until recently"
+
+// CandidateNodes walks the nodes that the scheduler considers.
+func CandidateNodes(v View) iter.Seq[scheduler.Candidate] {
+	return func(yield func(scheduler.Candidate) bool) {
+		for n := range v.LiveNodes() {
+			if !yield(candidate(n, v.Allocation(n.UID))) {
+				return
+			}
+		}
+	}
+}
+
+// RequestedSize returns the size of an instance for the scheduler.
+func RequestedSize(i *model.Instance) scheduler.Ask {
+	return scheduler.Ask{
+		CPUPercent: i.CPULimit, MemoryMB: i.MemLimitMB, Image: i.BaseImage, Digest: i.ImageDigest,
+		Selector: i.NodeSelector, Pinned: i.PinnedNode, HasAddress: i.Addr != "",
+		Mounts: volumes.MountsOf(i),
+	}
+}
+
+// NeedOf returns what an instance requires of its node. services are new services that are not in the view yet, whose
+// node ports must be free and whose features the agent must have.
+func NeedOf(v View, i *model.Instance, services ...*model.Service) scheduler.Ask {
+	a := RequestedSize(i)
+	services = append(services, v.ServicesOf(i.ID)...)
+	features, portTaken := core.RequiredFeatures(i, services...), v.PortTaken(services)
+	digest, architectures := catalog.PinnedImage(v, i)
+	a.Refuse = func(n *model.Node) string {
+		reason := cmp.Or(core.MissingFeature(n, features), catalog.WhyUnfit(n, architectures),
+			volumes.PendingRename(v, n, a.Mounts.Volumes), volumes.MissingOnNode(v, n, a.Mounts.Volumes))
+		if reason != "" || portTaken == nil {
+			return reason
+		}
+		return portTaken(n)
+	}
+	a.Digest, a.Mounts.Homes = digest, volumes.HomeNodes(v, i)
+	for _, name := range a.Mounts.Volumes {
+		if volumes.RestoreOf(v, name) != nil {
+			a.Mounts.Restoring = append(a.Mounts.Restoring, name)
+		}
+	}
+	return a
+}
+
+// ChooseNode returns the best node for an instance, or why no node fits.
+func (r *Registry) ChooseNode(v View, need scheduler.Ask) scheduler.Verdict {
+	if n := scheduler.Choose(need, EmptiestNodes(v, need.Pinned), r.Opts.Scheduler); n != nil {
+		return scheduler.Verdict{Node: n}
+	}
+	return scheduler.Place(need, CandidateNodes(v), r.Opts.Scheduler) // collects the reason of each node
+}
+
+// EmptiestNodes walks the schedulable nodes, the emptiest first. With a pinned node it returns only that one.
+func EmptiestNodes(v View, pinned model.NodeUID) iter.Seq[scheduler.Candidate] {
+	return func(yield func(scheduler.Candidate) bool) {
+		if pinned != "" {
+			if n := v.LiveNode(string(pinned)); n != nil {
+				yield(candidate(n, v.Allocation(n.UID)))
+			}
+			return
+		}
+		for n, u := range v.EmptiestNodes() {
+			if !yield(candidate(n, u)) {
+				return
+			}
+		}
+	}
+}
+
+func candidate(n *model.Node, u *state.Allocation) scheduler.Candidate {
+	return scheduler.Candidate{Node: n, Used: u.Held, FreeAddresses: network.AddressesPerNode - u.Addresses}
+}
+
+// PlaceInstance assigns a node, an address and the first machine name to i, which must be a copy. If no node fits, it
+// leaves i as it is and returns the reasons.
+func (r *Registry) PlaceInstance(v View, i *model.Instance, services ...*model.Service) scheduler.Verdict {
+	return r.ApplyVerdict(v, i, r.ChooseNode(v, NeedOf(v, i, services...)))
+}
+
+// ApplyVerdict does the same as place for a verdict of the scheduler.
+func (r *Registry) ApplyVerdict(v View, i *model.Instance, verdict scheduler.Verdict) scheduler.Verdict {
+	if verdict.Node == nil {
+		return verdict
+	}
+	addr := r.network.FreeAddress(v, verdict.Node, nil)
+	if addr == "" {
+		return scheduler.Verdict{Refusals: []model.Refusal{{NodeID: verdict.Node.ID, Reason: noAddress}}}
+	}
+	i.ImageDigest, i.ImageArchitectures = catalog.PinnedImage(v, i)
+	i.NodeUID, i.Addr, i.Reserved = verdict.Node.UID, addr, true
+	i.Status, i.StatusReason, i.QueueDeadline = model.Provisioning, "", nil
+	i.Generation = 1
+	i.Machine = core.MachineName(v, i)
+	return verdict
+}
+
+// NoCapacityError returns the error with the reasons why no node fits.
+func NoCapacityError(i *model.Instance, v scheduler.Verdict) *model.Error {
+	limits := fmt.Sprintf("%d %% of a core, %d MiB", i.CPULimit, i.MemLimitMB)
+	kind, smaller := "a "+string(i.Type)+" instance", "choose a smaller type"
+	sized := kind + " (" + limits + ")"
+	if preset, _ := i.Type.Info(); preset.CPULimit != i.CPULimit || preset.MemLimitMB != i.MemLimitMB {
+		sized = "an instance (" + limits + ")"
+		kind, smaller = sized, "request less CPU or memory"
+	}
+	e := model.Errorf(model.NoCapacity, "no node fits %s of the image %q: see each node's reason; add a node, or "+
+		"launch with queue: true to wait", kind, i.BaseImage)
+	switch {
+	case len(v.Refusals) == 0:
+		e.Message = "no node is registered: start an agent, or launch with queue: true to wait for one"
+	case v.Never:
+		e.Message = fmt.Sprintf("no node is large enough for %s: add a larger node, or %s", sized, smaller)
+	}
+	listed := v.Refusals[:min(len(v.Refusals), listedRefusals)]
+	e.Details = map[string]any{"nodes": slices.Clone(listed), "nodeCount": len(v.Refusals)}
+	return e
+}
+
+// PlacePending places the waiting instances that fit now, in order of their ids, each in its own mutation. Capacity
+// only shrinks in this loop, so equal requirements that did not fit once are not tried again.
+func (r *Registry) PlacePending(b *state.Batch) {
+	waiting := slices.Collect(b.View.InstancesIn(model.Pending))
+	full := map[string]bool{}
+	for _, i := range waiting {
+		features := core.RequiredFeatures(i, b.View.ServicesOf(i.ID)...)
+		need := fmt.Sprint(RequestedSize(i), b.View.PortsOf(i.ID), features) // fmt prints maps in sorted order
+		if full[need] {
+			continue
+		}
+		placed := i.Clone()
+		err := b.Run(core.SystemActor, func(v View, w *Writes) error {
+			if full[need] = r.PlaceInstance(v, placed).Node == nil; !full[need] {
+				w.Assign(placed, "placed on a node")
+			}
+			return nil
+		})
+		if err != nil {
+			r.Logger.Error("cannot place a waiting instance", "instance", i.ID, "err", err)
+		}
+	}
+	b.CapacityFreed = false
+}

@@ -1,0 +1,130 @@
+package fleet
+
+import (
+	"slices"
+
+	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Service returns the service, or nil when there is none.
+func (r *Registry) Service(scope state.Scope, id model.ServiceID) *model.Service {
+	return r.ViewOf(scope).Service(id)
+}
+
+// Services returns a page of the services in order of their number.
+func (r *Registry) Services(
+	scope state.Scope, f *model.ServiceFilter, page model.PageInput,
+) (*model.ServiceConnection, error) {
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after, err := core.ParseCursor(page.After, naming.IsServiceID)
+	if err != nil {
+		return nil, err
+	}
+	v := r.ViewOf(scope)
+	if f, err = core.WithInstanceID(v, f); err != nil {
+		return nil, err
+	}
+	matches, err := ServiceMatcher(v, f)
+	if err != nil {
+		return nil, err
+	}
+	all := v.Services()
+	if f != nil && f.InstanceID != nil {
+		all = state.Where(slices.Values(v.ServicesOf(*f.InstanceID)), v.SeesService)
+	} else if f != nil && f.Name != nil {
+		all = v.ServicesNamed(*f.Name)
+	}
+	past := func(o *model.Service) bool {
+		return after == "" || state.SequenceNumber(string(o.ID)) > state.SequenceNumber(after)
+	}
+	services, info := core.TakePage(state.Where(all, func(o *model.Service) bool { return past(o) && matches(o) }),
+		limit, after,
+		func(o *model.Service) string { return string(o.ID) })
+	c := &model.ServiceConnection{
+		Edges:    make([]*model.ServiceEdge, 0, len(services)),
+		PageInfo: info,
+		Count:    func() int { return core.Count(state.Where(all, matches)) },
+	}
+	for _, o := range services {
+		c.Edges = append(c.Edges, &model.ServiceEdge{Cursor: core.EdgeCursor(string(o.ID)), Node: o})
+	}
+	return c, nil
+}
+
+// ServiceMatcher returns a function that evaluates a filter, including node and health. Removed services match only a
+// filter with a status.
+func ServiceMatcher(v View, f *model.ServiceFilter) (func(*model.Service) bool, error) {
+	if f == nil {
+		return func(o *model.Service) bool { return !o.Gone() }, nil
+	}
+	uid, err := core.ResolveNodeUID(v, f.NodeID)
+	if err != nil {
+		return nil, err
+	}
+	return func(o *model.Service) bool {
+		return f.Matches(o) && (!o.Gone() || len(f.Status) > 0) &&
+			(uid == "" || state.NodeOf(v.AnyInstance(o.InstanceID)) == uid) &&
+			(len(f.Health) == 0 || slices.Contains(f.Health, HealthOf(v, o).Health))
+	}, nil
+}
+
+// ServicesOf returns the services of an instance that are not removed.
+func (r *Registry) ServicesOf(i *model.Instance) []*model.Service {
+	return slices.DeleteFunc(append([]*model.Service{}, r.View().ServicesOf(i.ID)...), (*model.Service).Gone)
+}
+
+// wellness is the health of a service, including its instance and node, with the reason.
+type wellness struct {
+	Health model.ServiceHealth
+	Reason string
+}
+
+// HealthOf returns the health of a service. A service that should run is unhealthy if its instance or its node is.
+func HealthOf(v View, s *model.Service) wellness {
+	i := v.AnyInstance(s.InstanceID)
+	meant := s.Desired == model.WantRunning && s.StartedAt != nil && !s.Gone()
+	if i != nil && meant && i.Status != model.Running {
+		return wellness{model.HealthBad, "its instance " + string(i.ID) + " is " + string(i.Status)}
+	}
+	if n := v.NodeByUID(state.NodeOf(i)); n != nil && meant && n.Status != model.Healthy {
+		return wellness{model.HealthBad, "its node " + string(n.ID) +
+			" is " + string(n.Status) + ": " + n.StatusReason}
+	}
+	reason := s.HealthReason
+	if s.Health != model.HealthOK && reason == "" {
+		reason = s.StatusReason
+	}
+	return wellness{s.Health, reason}
+}
+
+// ServiceHealth returns the health of a service, including that of its instance and node.
+func (r *Registry) ServiceHealth(s *model.Service) model.ServiceHealth {
+	return HealthOf(r.View(), s).Health
+}
+
+// ServiceEvidence returns why a service is not healthy, or nil when it is.
+func (r *Registry) ServiceEvidence(s *model.Service) *model.Evidence {
+	v := r.View()
+	w := HealthOf(v, s)
+	if w.Health == model.HealthOK {
+		return nil
+	}
+	e := &model.Evidence{Reason: w.Reason, ExitCode: s.ExitCode}
+	if n := v.NodeByUID(state.NodeOf(v.AnyInstance(s.InstanceID))); n != nil && n.Status != model.Healthy {
+		if of := r.heartbeats.NodeEvidence(n); of != nil {
+			e.LastBeat, e.Silence, e.MissedBeats, e.ClockSkew = of.LastBeat, of.Silence, of.MissedBeats, of.ClockSkew
+		}
+	}
+	return e
+}
+
+// CheckResults returns the results of a service's checks, with their last output if it is known.
+func (r *Registry) CheckResults(s *model.Service) []model.CheckResult {
+	return r.CheckOutputs.onto(s)
+}

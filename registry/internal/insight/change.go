@@ -1,0 +1,195 @@
+package insight
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/watch"
+)
+
+// Changes returns a page of the change log after a cursor, or from the oldest retained change. With an id or name, it
+// returns only the changes of that object.
+func (r *Registry) Changes(
+	ctx context.Context, since *model.Cursor, objectID *string, first *int,
+) (*model.ChangeConnection, error) {
+	limit, err := model.PageInput{First: first}.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after := r.Hub.Oldest().Revision
+	if since != nil {
+		at, err := r.Hub.Check(ctx, *since)
+		if err != nil {
+			return nil, err
+		}
+		after = at.Revision
+	}
+	if objectID != nil {
+		if err := model.CheckID("objectId", *objectID); err != nil {
+			return nil, err
+		}
+		id, err := core.ResolveLoggedID(r.ViewFor(ctx), *objectID)
+		if err != nil {
+			return nil, err
+		}
+		objectID = &id
+	}
+	changes, err := r.seenChanges(ctx, objectID, after, limit+1)
+	if err != nil {
+		return nil, err
+	}
+	return r.changePage(changes, limit, since != nil), nil
+}
+
+// seenBlock is the number of changes read at once for a caller with a limited scope, who may see only a few of them.
+const seenBlock = 500
+
+// seenChanges reads the log until it has the wanted number of changes that the caller may see, or until the log ends.
+func (r *Registry) seenChanges(ctx context.Context, objectID *string, after int64, want int) ([]*model.Change, error) {
+	v, s := r.View(), state.ScopeOf(ctx)
+	block := want
+	if !s.All() {
+		block = max(want, seenBlock)
+	}
+	var seen []*model.Change
+	for {
+		changes, err := r.changesAfter(ctx, objectID, after, block)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range changes {
+			after = c.Revision
+			if s.SeesChange(v, c) {
+				seen = append(seen, c)
+			}
+		}
+		if len(changes) < block || len(seen) >= want {
+			return seen[:min(len(seen), want)], nil
+		}
+	}
+}
+
+func (r *Registry) changesAfter(
+	ctx context.Context, objectID *string, after int64, limit int,
+) ([]*model.Change, error) {
+	if objectID == nil {
+		return r.History.ChangesAfter(ctx, after, limit)
+	}
+	return r.History.ChangesOfAfter(ctx, *objectID, after, limit)
+}
+
+func (r *Registry) changePage(changes []*model.Change, limit int, later bool) *model.ChangeConnection {
+	info := &model.PageInfo{HasNextPage: len(changes) > limit, HasPreviousPage: later}
+	changes = changes[:min(len(changes), limit)]
+	page := &model.ChangeConnection{
+		Edges:    make([]*model.ChangeEdge, 0, len(changes)),
+		PageInfo: info,
+		Oldest:   r.Hub.Oldest(),
+	}
+	for _, c := range changes {
+		page.Edges = append(page.Edges, &model.ChangeEdge{Cursor: c.Cursor(), Node: c})
+	}
+	if n := len(changes); n > 0 {
+		start, end := changes[0].Cursor().String(), changes[n-1].Cursor().String()
+		info.StartCursor, info.EndCursor = &start, &end
+	}
+	return page
+}
+
+// LastChanges returns the n newest changes of each object, newest first. It reads the log once.
+func (r *Registry) LastChanges(ctx context.Context, objectIDs []string, n int) (map[string][]*model.Change, error) {
+	return r.History.LastChanges(ctx, objectIDs, n)
+}
+
+// WatchNodes streams the changes of the nodes that match the filter.
+func (r *Registry) WatchNodes(ctx context.Context, f *model.NodeFilter, q watch.Request) (<-chan *model.Event, error) {
+	return r.Hub.Serve(ctx, watch.Spec{
+		Match: r.ScopedMatch(state.ScopeOf(ctx), func(c *model.Change) (bool, bool) { return matchNode(c, f) }),
+		Snapshot: r.ScopedSnapshot(state.ScopeOf(ctx), func(v View) []state.Walk {
+			return []state.Walk{v.WalkNodes(f.Matches)}
+		}),
+	}, q)
+}
+
+// WatchInstances streams the changes of the instances that match the filter.
+func (r *Registry) WatchInstances(
+	ctx context.Context, f *model.InstanceFilter, q watch.Request,
+) (<-chan *model.Event, error) {
+	if _, err := fleet.ResolveInstanceFilter(r.ViewFor(ctx), f); err != nil {
+		return nil, err
+	}
+	// The filter's node is resolved for each change, because another node may later join under the same name.
+	present := func(v View) *model.InstanceFilter {
+		resolved, err := fleet.ResolveInstanceFilter(v, f)
+		if err != nil {
+			return &model.InstanceFilter{NodeUID: goneNode}
+		}
+		return resolved
+	}
+	return r.Hub.Serve(ctx, watch.Spec{
+		Match: r.ScopedMatch(state.ScopeOf(ctx), func(c *model.Change) (bool, bool) {
+			return matchInstance(c, present(r.View()))
+		}),
+		Snapshot: r.ScopedSnapshot(state.ScopeOf(ctx), func(v View) []state.Walk {
+			return []state.Walk{v.WalkInstances(present(v).Matches)}
+		}),
+	}, q)
+}
+
+// WatchServices streams the changes of the services that match the filter. Events have the health that the agent
+// reported; changes of a service's instance or node are events of those objects.
+func (r *Registry) WatchServices(
+	ctx context.Context, f *model.ServiceFilter, q watch.Request,
+) (<-chan *model.Event, error) {
+	scope := state.ScopeOf(ctx)
+	resolved, err := core.WithInstanceID(r.ViewOf(scope), f)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := fleet.ServiceMatcher(r.ViewOf(scope), resolved); err != nil {
+		return nil, err
+	}
+	matches := func(v View) func(*model.Service) bool {
+		m, err := fleet.ServiceMatcher(v, resolved)
+		if err != nil {
+			return func(*model.Service) bool { return false }
+		}
+		return m
+	}
+	return r.Hub.Serve(ctx, watch.Spec{
+		Match: r.ScopedMatch(scope, func(c *model.Change) (bool, bool) { return matchService(c, matches(r.View())) }),
+		Snapshot: r.ScopedSnapshot(scope, func(v View) []state.Walk {
+			return []state.Walk{v.WalkServices(matches(v))}
+		}),
+		Stale: func() bool {
+			now, err := core.WithInstanceID(r.ViewOf(scope), f)
+			return err != nil || f != nil && f.InstanceID != nil && *now.InstanceID != *resolved.InstanceID
+		},
+	}, q)
+}
+
+// WatchHealth streams changes of health: the status of nodes, instances and services, and the conditions of the
+// cluster. With a filter by instance, it includes the changes of the instance's node.
+func (r *Registry) WatchHealth(
+	ctx context.Context, f *model.HealthFilter, q watch.Request,
+) (<-chan *model.Event, error) {
+	scope := state.ScopeOf(ctx)
+	h, err := r.newHealthScope(scope, f)
+	if err != nil {
+		return nil, err
+	}
+	return r.Hub.Serve(ctx, watch.Spec{
+		Match:    r.ScopedMatch(scope, h.match),
+		Snapshot: r.ScopedSnapshot(scope, h.present),
+		Stale: func() bool {
+			now, err := r.newHealthScope(scope, f)
+			return err != nil || now.instance != h.instance || now.service != h.service
+		},
+	}, q)
+}
+
+// goneNode replaces the uid of a node that no longer exists. No instance is on it.
+const goneNode model.NodeUID = "gone"

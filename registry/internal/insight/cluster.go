@@ -1,0 +1,145 @@
+package insight
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// ClusterHealth returns the status of the cluster, the number of nodes and instances by status, and the conditions that
+// hold.
+func (r *Registry) ClusterHealth(scope state.Scope) *model.ClusterHealth {
+	v, r := r.ViewOf(scope), r
+	nodes, instances := map[model.NodeStatus]int{}, map[model.InstanceStatus]int{}
+	why, inNodes := degradedReasons{}, []model.NodeCondition{}
+	conditions := r.conditions(v)
+	why.conditions(conditions)
+	for n := range v.LiveNodes() {
+		nodes[n.Status]++
+		inNodes = append(inNodes, n.Conditions...)
+		why.node(n)
+	}
+	for i := range v.Instances() {
+		instances[i.Status]++
+		why.instance(i)
+	}
+	h := &model.ClusterHealth{
+		Status: model.ClusterHealthy, DegradedBecause: why.list(), Revision: v.Head().Revision,
+		Nodes: tally(model.NodeStatuses(), nodes), Instances: tally(model.InstanceStatuses(), instances),
+		Conditions: conditions, NodeConditions: inNodes, Brake: brake(v),
+	}
+	if r.Backups != nil {
+		h.LastBackup = r.Backups.Last()
+	}
+	if len(h.DegradedBecause) > 0 {
+		h.Status = model.ClusterDegraded
+	}
+	return h
+}
+
+func tally[S ~string](order []S, counts map[S]int) []*model.StatusCount {
+	out := []*model.StatusCount{}
+	for _, s := range order {
+		if n := counts[s]; n > 0 {
+			out = append(out, &model.StatusCount{Status: string(s), Count: n})
+		}
+	}
+	return out
+}
+
+// conditions returns the conditions that hold: the stored ones, and those computed from the present situation.
+func (r *Registry) conditions(v View) []*model.Condition {
+	out := []*model.Condition{}
+	for c := range v.Conditions() {
+		if c.Status == model.Holds {
+			out = append(out, c)
+		}
+	}
+	if r.past != nil {
+		return append(out, volumes.BackupConditions(v, r.Opts.Now())...)
+	}
+	since, listening := r.heartbeats.ListeningSince()
+	if listening && time.Since(since) < r.Opts.Liveness.UnhealthyAfter {
+		out = append(out, &model.Condition{
+			Name: model.StartupGrace, Status: model.Holds, Since: state.Stamp(since),
+			Reason: fmt.Sprintf("the server has just started: no node becomes UNHEALTHY within the first %s",
+				r.Opts.Liveness.UnhealthyAfter),
+		})
+	}
+	if err := r.Ready(); err != nil {
+		out = append(out, &model.Condition{
+			Name:   model.ReadOnly,
+			Status: model.Holds,
+			Since:  state.Stamp(r.Opts.Now()),
+			Reason: err.Error() + "; mutations are refused until then",
+		})
+	}
+	if r.Opts.Insecure != "" && listening {
+		out = append(out, &model.Condition{
+			Name: model.Insecure, Status: model.Holds, Since: state.Stamp(since),
+			Reason: "--insecure: traffic to " + r.Opts.Insecure +
+				" is not encrypted, so anyone on the network path can read access keys and use them",
+		})
+	}
+	if reason, since := r.discovery.FeedState.WhyLost(r.Opts.Now()); reason != "" {
+		out = append(out, &model.Condition{
+			Name:   model.FeedUnreachable,
+			Status: model.Holds,
+			Since:  state.Stamp(since),
+			Reason: reason + "; lookups are answered from memory, and publishing is paused",
+		})
+	}
+	if r.Backups != nil {
+		if reason, since := r.Backups.Late(); reason != "" {
+			out = append(out, &model.Condition{
+				Name:   model.BackupLate,
+				Status: model.Holds,
+				Since:  state.Stamp(since),
+				Reason: reason,
+			})
+		}
+	}
+	out = append(out, volumes.BackupConditions(v, r.Opts.Now())...)
+	for _, c := range []*model.Condition{
+		volumes.PauseCondition(v, r.Opts.Now()), r.ServersCondition(), r.catalog.FilesCondition(v), r.disk.condition(),
+	} {
+		if c != nil {
+			out = append(out, c)
+		}
+	}
+	return append(out, r.flaws()...)
+}
+
+func (r *Registry) flaws() (out []*model.Condition) {
+	if r.Feed == nil {
+		return nil
+	}
+	if reason, since := r.Feed.Flaw(); reason != "" {
+		out = append(out,
+			&model.Condition{Name: model.FeedFlawed, Status: model.Holds, Since: state.Stamp(since), Reason: reason})
+	}
+	return out
+}
+
+func brake(v View) *model.Condition {
+	if c := v.Condition(model.Brake); c != nil {
+		return c
+	}
+	return &model.Condition{Name: model.Brake, Status: model.Clear, Reason: "it has never held"}
+}
+
+// ServerInfo returns the server's version, its settings for heartbeats, and the revisions that it can serve.
+func (r *Registry) ServerInfo() *model.ServerInfo {
+	m := r.View().Meta()
+	since, _ := r.heartbeats.ListeningSince()
+	return &model.ServerInfo{
+		Version: r.Opts.Version, ClusterUID: m.ClusterUID, ClusterShortID: state.ShortID(m.ClusterUID),
+		Epoch: m.Epoch, Revision: m.Head.Revision, Cursor: model.Cursor{Epoch: m.Epoch, Position: m.Head},
+		OldestRevision: r.Hub.Oldest().Revision, StartedAt: state.Stamp(since),
+		HeartbeatInterval: r.Opts.Liveness.Interval,
+		UnhealthyAfter:    r.Opts.Liveness.UnhealthyAfter, PruneAfter: r.Opts.Liveness.PruneAfter,
+	}
+}

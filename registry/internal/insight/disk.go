@@ -1,0 +1,120 @@
+package insight
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// diskState is the newest check of the disk that stores the state. It is not part of the state, which cannot be written
+// when the disk is full or fails.
+type diskState struct {
+	mu      sync.Mutex
+	disk    model.Disk
+	problem model.ConditionName // empty: none
+	since   time.Time
+}
+
+// Disk returns the newest check of the disk that stores the state, or a zero value before the first check.
+func (r *Registry) Disk() model.Disk {
+	r.disk.mu.Lock()
+	defer r.disk.mu.Unlock()
+	return r.disk.disk
+}
+
+// watchDisk checks the disk of the store until ctx ends.
+func (r *Registry) watchDisk(ctx context.Context) error {
+	store, ok := r.Store.(core.DiskChecker)
+	if !ok {
+		return nil
+	}
+	ticker := time.NewTicker(r.Opts.SweepInterval)
+	defer ticker.Stop()
+	failing := false
+	for {
+		d, err := store.CheckDisk(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err != nil && !failing:
+			r.Logger.Warn("cannot check the disk of the data directory; retrying", "err", err)
+		case err == nil:
+			r.logDisk(r.disk.update(d, state.Stamp(r.Opts.Now())))
+		}
+		failing = err != nil
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+		}
+	}
+}
+
+// update stores a check. It returns the condition that begins with it, or whether a condition ended.
+func (s *diskState) update(d model.Disk, now time.Time) (begun *model.Condition, ended bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.problem
+	s.disk, s.problem = d, ""
+	switch {
+	case d.Failure != "":
+		s.problem = model.DiskFailed
+	case d.Low():
+		s.problem = model.DiskLow
+	}
+	if s.problem == before {
+		return nil, false
+	}
+	s.since = now
+	return s.conditionLocked(), s.problem == ""
+}
+
+func (r *Registry) logDisk(begun *model.Condition, ended bool) {
+	d := r.Disk()
+	switch {
+	case begun != nil:
+		r.Logger.Warn("the disk of the data directory has a problem", "condition", begun.Name,
+			"path", d.Path, "free", size(d.Free), "reason", begun.Reason)
+	case ended:
+		r.Logger.Info("the disk of the data directory has recovered", "path", d.Path, "free", size(d.Free))
+	}
+}
+
+func (s *diskState) condition() *model.Condition {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.conditionLocked()
+}
+
+func (s *diskState) conditionLocked() *model.Condition {
+	if s.problem == "" {
+		return nil
+	}
+	room := fmt.Sprintf("%s of %s left", size(s.disk.Free), size(s.disk.Size))
+	c := &model.Condition{Name: s.problem, Status: model.Holds, Since: s.since}
+	if s.problem == model.DiskFailed {
+		c.Reason = fmt.Sprintf("%s (%s); mutations are refused until then, and instances and services continue",
+			s.disk.Failure, room)
+		return c
+	}
+	c.Reason = fmt.Sprintf("the disk of %s has %s; free some space there, or enlarge it: "+
+		"mutations are refused once it is full", s.disk.Path, room)
+	return c
+}
+
+// size formats a number of bytes in KiB, MiB or GiB.
+func size(bytes int64) string {
+	const mib, gib = 1 << 20, 1 << 30
+	switch {
+	case bytes >= 10*gib:
+		return fmt.Sprintf("%d GiB", bytes/gib)
+	case bytes >= mib:
+		return fmt.Sprintf("%d MiB", bytes/mib)
+	}
+	return fmt.Sprintf("%d KiB", bytes>>10)
+}

@@ -1,0 +1,183 @@
+package insight
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Archive is a History that can also be read by time and backwards.
+type Archive interface {
+	// PositionAtTime returns the position of the newest change that is not later than a time. COMPACTED: the log begins
+	// later.
+	PositionAtTime(ctx context.Context, at time.Time) (model.Position, error)
+	// NewestChanges returns the newest change up to a revision of each object that existed then, without internal
+	// ones. COMPACTED: the revision is below the floor.
+	NewestChanges(ctx context.Context, revision int64) ([]*model.Change, error)
+	// ChangesBefore returns up to limit changes below a revision, newest first, without internal ones.
+	ChangesBefore(ctx context.Context, f model.TimelineFilter, before int64, limit int) ([]*model.Change, error)
+	// AuditMatching returns up to limit audit entries below an id, newest first. targets replaces f.ObjectID.
+	AuditMatching(
+		ctx context.Context, f model.TimelineFilter, targets []string, before int64, limit int,
+	) ([]*model.AuditEntry, error)
+}
+
+func (r *Registry) archive() (Archive, error) {
+	if a, ok := r.History.(Archive); ok {
+		return a, nil
+	}
+	return nil, model.Errorf(model.Invalid, "the store of this server cannot read its change log by time")
+}
+
+// past is the state at a position of the change log.
+type past struct {
+	cursor  model.Cursor
+	at      time.Time                // of its newest change
+	newest  map[string]*model.Change // by object
+	commits *state.Committer         // never runs
+	loaded  time.Time
+}
+
+// pastKept is the time for which a past state stays in memory, for the other queries of a page.
+const pastKept = time.Minute
+
+// pasts caches the last two past states, which a difference needs.
+type pasts struct {
+	loading chan struct{} // has room for one, so that readers of the past take at most one core
+	mu      sync.Mutex
+	recent  []*past
+}
+
+func (p *pasts) find(c model.Cursor) *past {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if k := slices.IndexFunc(p.recent, func(o *past) bool { return o.cursor == c }); k >= 0 {
+		return p.recent[k]
+	}
+	return nil
+}
+
+func (p *pasts) add(o *past) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	o.loaded = time.Now()
+	p.recent = append([]*past{o}, p.recent[:min(len(p.recent), 1)]...)
+}
+
+// Expire frees the past states that were loaded long ago.
+func (p *pasts) Expire() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.recent = slices.DeleteFunc(p.recent, func(o *past) bool { return time.Since(o.loaded) > pastKept })
+}
+
+// PastState is the state at a past moment.
+type PastState struct {
+	Core    *core.Core // reads that state, and its clock stands at that moment
+	past    *past
+	present *Registry
+}
+
+// ShowPast prepares an area that was created with p.Core.
+func (r *Registry) ShowPast(p *PastState) {
+	r.past = p.past
+	r.present = p.present
+}
+
+// LoadPast reads the state at a moment from the change log. COMPACTED: the log no longer has that moment.
+func (r *Registry) LoadPast(ctx context.Context, m model.Moment) (*PastState, error) {
+	p, err := r.pastAt(ctx, "", m)
+	if err != nil {
+		return nil, err
+	}
+	at := p.at
+	if m.Time != nil {
+		at = state.Stamp(earlier(*m.Time, r.Opts.Now()))
+	}
+	then := &core.Core{Deps: &core.Deps{History: r.History, Logger: r.Logger}, Opts: r.Opts, Commits: p.commits}
+	then.Opts.Now = func() time.Time { return at }
+	return &PastState{Core: then, past: p, present: r}, nil
+}
+
+func earlier(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return a
+	}
+	return b
+}
+
+// pastAt loads the state at a moment. field names the moment in errors.
+func (r *Registry) pastAt(ctx context.Context, field string, m model.Moment) (*past, error) {
+	archive, err := r.archive()
+	if err != nil {
+		return nil, err
+	}
+	cursor := model.Cursor{Epoch: r.View().Meta().Epoch}
+	switch {
+	case (m.Cursor == nil) == (m.Time == nil):
+		return nil, model.InvalidField(field+"time", "give either a time or a cursor")
+	case m.Cursor != nil:
+		cursor.Position, err = r.Hub.Check(ctx, *m.Cursor)
+	default:
+		cursor.Position, err = archive.PositionAtTime(ctx, *m.Time)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if p := r.Pasts.find(cursor); p != nil {
+		return p, nil
+	}
+	select {
+	case r.Pasts.loading <- struct{}{}:
+		defer func() { <-r.Pasts.loading }()
+	case <-ctx.Done():
+		return nil, model.Errorf(model.Unavailable, "the server is busy with other past states: %w", ctx.Err())
+	}
+	if p := r.Pasts.find(cursor); p != nil {
+		return p, nil
+	}
+	changes, err := archive.NewestChanges(ctx, cursor.Revision)
+	if err != nil {
+		return nil, err
+	}
+	p, err := r.rebuild(cursor, changes)
+	if err == nil {
+		r.Pasts.add(p)
+	}
+	return p, err
+}
+
+// rebuild makes a state from the newest changes of its objects.
+func (r *Registry) rebuild(cursor model.Cursor, changes []*model.Change) (*past, error) {
+	p := &past{cursor: cursor, newest: make(map[string]*model.Change, len(changes))}
+	s := &model.State{ClusterUID: r.View().Meta().ClusterUID, Epoch: cursor.Epoch, Head: cursor.Position}
+	for _, c := range changes {
+		p.newest[c.ObjectID], p.at = c, core.Later(p.at, c.At)
+		state.Add(s, c)
+	}
+	p.commits = state.NewCommitter(state.CommitterOptions{Ports: r.PortRange(), FreeShare: r.Opts.Scheduler.FreeShare})
+	return p, p.commits.Load(s, p.at)
+}
+
+// Moment returns the position and the time of the registry's state.
+func (r *Registry) Moment() (model.Cursor, time.Time) {
+	m := r.View().Meta()
+	return model.Cursor{Epoch: m.Epoch, Position: m.Head}, r.Opts.Now()
+}
+
+// IsPast reports whether the registry is a result of StateAt.
+func (r *Registry) IsPast() bool { return r.past != nil }
+
+// ChangesOf returns the n newest changes of an object up to a revision, newest first.
+func (r *Registry) ChangesOf(ctx context.Context, objectID string, until int64, n int) ([]*model.Change, error) {
+	archive, err := r.archive()
+	if err != nil {
+		return nil, err
+	}
+	return archive.ChangesBefore(ctx, model.TimelineFilter{ObjectID: &objectID}, until+1, n)
+}

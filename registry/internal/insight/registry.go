@@ -1,0 +1,68 @@
+package insight
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/registry/internal/catalog"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/discovery"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/heartbeats"
+	"github.com/muster-cloud/muster/registry/internal/series"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// Short names for the parameters of mutations.
+type (
+	View = state.View
+)
+
+// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Registry struct {
+	*core.Core
+	volumes    *volumes.Registry
+	heartbeats *heartbeats.Registry
+	catalog    *catalog.Registry
+	fleet      *fleet.Registry
+	discovery  *discovery.Registry
+
+	disk      diskState
+	surveys   surveys
+	histories usageHistories
+	Pasts     pasts
+
+	// Only ShowPast sets these.
+	past    *past
+	present *Registry
+}
+
+// Areas are the other areas that this one calls.
+type Areas struct {
+	Volumes    *volumes.Registry
+	Heartbeats *heartbeats.Registry
+	Catalog    *catalog.Registry
+	Fleet      *fleet.Registry
+	Discovery  *discovery.Registry
+}
+
+// New returns the area. It starts nothing.
+func New(c *core.Core, uses Areas) *Registry {
+	r := &Registry{
+		Core:       c,
+		volumes:    uses.Volumes,
+		heartbeats: uses.Heartbeats,
+		catalog:    uses.Catalog,
+		fleet:      uses.Fleet,
+		discovery:  uses.Discovery,
+	}
+	r.Pasts.loading = make(chan struct{}, 1)
+	r.histories.of = map[string]*series.Series{}
+	r.histories.sampled = make(chan struct{})
+	return r
+}
+
+// Run watches the server's disk and samples resource usage until ctx ends.
+func (r *Registry) Run(ctx context.Context) error {
+	return core.RunAll(ctx, r.watchDisk, r.sampleUsage)
+}

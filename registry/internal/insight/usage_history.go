@@ -1,0 +1,132 @@
+package insight
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/controller"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/series"
+)
+
+// usageHistories has the usage of the last day. It is only in memory, and a restart of the server loses it.
+type usageHistories struct {
+	mu      sync.Mutex
+	of      map[string]*series.Series // by the uid of a node, or the id of an instance or app
+	sampled chan struct{}             // closed after the next sample
+}
+
+// sampleUsage adds what the agents last reported to the histories, at each step until ctx ends.
+func (r *Registry) sampleUsage(ctx context.Context) error {
+	for controller.Sleep(ctx, time.Until(time.Now().Truncate(series.Step).Add(series.Step*11/10))) == nil {
+		r.sample()
+	}
+	return nil
+}
+
+func (r *Registry) sample() {
+	v, now, samples := r.View(), r.Opts.Now(), map[string]model.Usage{}
+	for n := range v.LiveNodes() {
+		u := r.heartbeats.UsageOf(n.UID)
+		if u == nil {
+			continue
+		}
+		samples[string(n.UID)] = u.Node
+		if len(u.Machines) == 0 {
+			continue
+		}
+		for i := range v.InstancesOn(n.UID) {
+			used, ok := u.Machines[i.Machine]
+			if !ok || !i.Reserved {
+				continue
+			}
+			samples[string(i.ID)] = used
+			if s := core.ReplicaIn(v, i); s != nil {
+				sum := samples[string(s.Replica.AppID)]
+				sum.CPUPercent, sum.MemoryMB = sum.CPUPercent+used.CPUPercent, sum.MemoryMB+used.MemoryMB
+				samples[string(s.Replica.AppID)] = sum
+			}
+		}
+	}
+	h := &r.histories
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for id := range h.of {
+		if _, sampled := samples[id]; !sampled && !hasUsage(v, id) {
+			delete(h.of, id)
+		}
+	}
+	for id, u := range samples {
+		if h.of[id] == nil {
+			h.of[id] = &series.Series{}
+		}
+		h.of[id].Add(now, u.CPUPercent, u.MemoryMB)
+	}
+	close(h.sampled)
+	h.sampled = make(chan struct{})
+}
+
+// hasUsage reports whether the object of a history still exists.
+func hasUsage(v View, id string) bool {
+	return v.AnyInstance(model.InstanceID(id)) != nil || v.App(model.AppID(id)) != nil ||
+		v.NodeByUID(model.NodeUID(id)) != nil
+}
+
+// UsageHistory returns the usage of a node, an instance or an app in the span before now. For a service it returns
+// that of its instance. NOT_FOUND: there is no such object.
+func (r *Registry) UsageHistory(ctx context.Context, given string, span time.Duration) (*model.UsageHistory, error) {
+	h, _, err := r.usageHistory(ctx, given, span)
+	return h, err
+}
+
+// FollowUsage calls yield with the result of UsageHistory now and after each sample.
+func (r *Registry) FollowUsage(
+	ctx context.Context, given string, span time.Duration, yield func(*model.UsageHistory) error,
+) error {
+	for {
+		h, sampled, err := r.usageHistory(ctx, given, span)
+		if err == nil {
+			err = yield(h)
+		}
+		if err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-sampled:
+		}
+	}
+}
+
+func (r *Registry) usageHistory(
+	ctx context.Context, given string, span time.Duration,
+) (*model.UsageHistory, <-chan struct{}, error) {
+	if span <= 0 || span > series.Longest {
+		return nil, nil, model.InvalidField("span", "%s is not between 1s and %s", span, series.Longest)
+	}
+	if err := model.CheckID("id", given); err != nil {
+		return nil, nil, err
+	}
+	v := r.ViewFor(ctx)
+	id, err := core.ResolveLoggedID(v, given)
+	if err != nil {
+		return nil, nil, err
+	}
+	if s := v.Service(model.ServiceID(id)); s != nil {
+		id = string(s.InstanceID)
+	}
+	if v.Instance(model.InstanceID(id)) == nil && v.App(model.AppID(id)) == nil && v.LiveNode(id) == nil {
+		return nil, nil, model.Errorf(model.NotFound, "there is no node, instance, service or app %q", given)
+	}
+	until := r.Opts.Now()
+	now := until
+	if r.present != nil {
+		r, now = r.present, r.present.Opts.Now()
+	}
+	r.histories.mu.Lock()
+	defer r.histories.mu.Unlock()
+	return r.histories.of[id].Read(until.Add(-span), until, now), r.histories.sampled, nil
+}

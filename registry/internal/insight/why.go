@@ -1,0 +1,183 @@
+package insight
+
+import (
+	"context"
+	"time"
+
+	"github.com/muster-cloud/muster/internal/naming"
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/explain"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// facts implements explain.Facts.
+type facts struct {
+	*Registry
+	ctx       context.Context
+	v         View
+	lookUpTag bool
+}
+
+func (r *Registry) explainer(ctx context.Context, lookUpTag bool) explain.Explainer {
+	v := r.ViewFor(ctx)
+	e := explain.Explainer{View: v, Facts: facts{r, ctx, v, lookUpTag}, Now: r.Opts.Now()}
+	if r.past != nil {
+		e.Until = r.past.cursor.Revision
+	}
+	return e
+}
+
+func (f facts) Health(s *model.Service) (model.ServiceHealth, string) {
+	w := fleet.HealthOf(f.v, s)
+	return w.Health, w.Reason
+}
+
+func (f facts) NodeEvidence(n *model.Node) *model.Evidence { return f.heartbeats.NodeEvidence(n) }
+
+func (f facts) InstanceEvidence(i *model.Instance) *model.Evidence {
+	return f.heartbeats.InstanceEvidence(i)
+}
+
+func (f facts) ServiceEvidence(s *model.Service) *model.Evidence { return f.fleet.ServiceEvidence(s) }
+
+func (f facts) LastSeen(n *model.Node) time.Time { return f.heartbeats.LastSeen(n) }
+
+func (f facts) CheckResults(s *model.Service) []model.CheckResult { return f.fleet.CheckResults(s) }
+
+func (f facts) VolumeRecordsOf(a *model.App) []*model.VolumeRecord {
+	return f.volumes.VolumeRecordsOf(a)
+}
+
+func (f facts) Withheld(s *model.Service) string {
+	if f.v.HasEntries(s.ID) || !f.discovery.IsWithheld(s) {
+		return ""
+	}
+	return f.discovery.NotRegistered(s)
+}
+
+func (f facts) Refusals(i *model.Instance) []*model.Refusal {
+	refusals, _ := f.fleet.PendingBecause(state.ScopeOf(f.ctx), i, new(model.MaxPage)) // only a length can be invalid
+	return refusals
+}
+
+func (f facts) Conditions() []*model.Condition { return f.conditions(f.v) }
+
+func (f facts) FailedPulls() []explain.FailedPull {
+	if !f.v.Scope.All() {
+		return nil
+	}
+	return f.catalog.Pulls.Failures(f.v, f.Opts.Now())
+}
+
+func (f facts) Tag(image string) *model.ImageTag {
+	if !f.lookUpTag {
+		return nil
+	}
+	return f.catalog.ImageTag(f.ctx, image)
+}
+
+func (f facts) ChangedAt(id string, revision int64) time.Time {
+	if f.past != nil {
+		if c := f.past.newest[id]; c != nil {
+			return c.At
+		}
+		return time.Time{}
+	}
+	if revision > f.Hub.Head().Revision { // committed, and about to be published
+		return f.Opts.Now()
+	}
+	changes, _, err := f.Hub.After(f.ctx, revision-1, 1)
+	if err != nil || len(changes) == 0 {
+		return time.Time{}
+	}
+	return changes[0].At
+}
+
+// WhyNode explains the state of a node.
+func (r *Registry) WhyNode(ctx context.Context, n *model.Node) *model.Why {
+	return r.explainer(ctx, false).Node(n)
+}
+
+// WhyInstance explains the state of an instance.
+func (r *Registry) WhyInstance(ctx context.Context, i *model.Instance) *model.Why {
+	return r.explainer(ctx, false).Instance(i)
+}
+
+// WhyService explains the state of a service.
+func (r *Registry) WhyService(ctx context.Context, s *model.Service) *model.Why {
+	return r.explainer(ctx, false).Service(s)
+}
+
+// WhyApp explains the state of an app.
+func (r *Registry) WhyApp(ctx context.Context, a *model.App) *model.Why {
+	return r.explainer(ctx, false).App(a)
+}
+
+// WhyCluster lists the problems of the cluster.
+func (r *Registry) WhyCluster(ctx context.Context) *model.Why { return r.recentSurvey(ctx, false).Why }
+
+// Why explains the node, instance, service or app with an id or name, or returns nil when there is none. With
+// lookUpTag, it asks the registry of the object's image whether its tag has moved. CONFLICT: the name is ambiguous.
+func (r *Registry) Why(ctx context.Context, given string, lookUpTag bool) (*model.Why, error) {
+	if err := model.CheckID("id", given); err != nil {
+		return nil, err
+	}
+	e := r.explainer(ctx, lookUpTag)
+	id := given
+	if !naming.IsInstanceID(id) && !naming.IsServiceID(id) {
+		var err error
+		if id, err = core.ResolveLoggedID(e.View, given); err != nil {
+			return nil, err
+		}
+	}
+	if s := e.View.Service(model.ServiceID(id)); s != nil {
+		return e.Service(s), nil
+	}
+	if i := e.View.Instance(model.InstanceID(id)); i != nil {
+		return e.Instance(i), nil
+	}
+	if a := e.View.App(model.AppID(id)); a != nil {
+		return e.App(a), nil
+	}
+	if n := e.View.LiveNode(given); n != nil {
+		return e.Node(n), nil
+	}
+	if n := e.LostNode(model.NodeID(given)); n != nil {
+		return e.Node(n), nil
+	}
+	return nil, nil
+}
+
+// CauseDepth is the number of an object's newest changes that Cause needs.
+const CauseDepth = 8
+
+// Cause returns the newest of an object's changes that changed its status or health, or else the newest. changes has
+// the newest first.
+func Cause(changes []*model.Change) *model.Change {
+	for k, c := range changes {
+		switch {
+		case c.Status != c.PreviousStatus,
+			c.Service != nil && c.Previous != nil && c.Previous.Health != c.Service.Health,
+			c.Node != nil && c.Previous != nil && c.Previous.Schedulable != c.Node.Schedulable,
+			c.Node != nil && k+1 < len(changes) && len(changes[k+1].Node.Conditions) != len(c.Node.Conditions):
+			return c
+		}
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	return changes[0]
+}
+
+// WarningsOf returns the warnings that hold for an app as it is.
+func (f facts) WarningsOf(a *model.App) []model.Warning {
+	v := f.v
+	// The change log, from which the past is read, does not have the acknowledgements.
+	if release := v.Release(a.ID, a.TargetRelease); release != nil && f.past == nil {
+		return volumes.ReviewChange(v, a, a, release).Warnings
+	}
+	return nil
+}

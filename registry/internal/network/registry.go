@@ -1,0 +1,26 @@
+package network
+
+import (
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Short names for the parameters of mutations.
+type (
+	View = state.View
+)
+
+// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Registry struct {
+	*core.Core
+
+	networkDigest uint64 // of Opts.InstanceNetwork
+	PeerLog       peerLog
+}
+
+// New returns the area. It starts nothing.
+func New(c *core.Core) *Registry {
+	r := &Registry{Core: c}
+	r.networkDigest = state.PeerDigest(c.Opts.InstanceNetwork.String())
+	return r
+}

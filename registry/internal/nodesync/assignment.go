@@ -1,0 +1,100 @@
+package nodesync
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/fleet"
+)
+
+// Assignments returns everything that a node should run. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it
+// must stop.
+func (r *Registry) Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
+	v := r.View()
+	n, err := r.CallingNode(ctx, v, uid, incarnation)
+	if err != nil {
+		return nil, err
+	}
+	if r.heartbeats.Beats.OwesReport(uid) {
+		// After a restore from a backup, the node may have machines whose names now belong to other instances.
+		return nil, model.Errorf(model.UnknownNode,
+			"node %s has not reported its instances since the server started: register the node again", n.ID)
+	}
+	r.heartbeats.Leases.Renew(uid)
+	v = r.View()
+	if n, err = r.CallingNode(ctx, v, uid, incarnation); err != nil {
+		return nil, err
+	}
+	desired := v.Allocation(uid).DesiredRevision
+	a := &model.Assignments{
+		Epoch:           v.Meta().Lineage.Label(desired),
+		DesiredRevision: desired,
+		Subnet:          n.Subnet,
+		Instances:       []*model.Assignment{},
+	}
+	now := r.Opts.Now()
+	for i := range v.InstancesOn(uid) {
+		// The services of an UNKNOWN instance continue until an operator adopts or terminates the instance.
+		if i.Status != model.Terminated && (i.Status != model.Unknown || len(v.ServicesOf(i.ID)) > 0) {
+			a.Instances = append(a.Instances, assignment(v, i, now))
+		}
+	}
+	for _, p := range r.participants {
+		p.Assign(v, n, a)
+	}
+	return a, nil
+}
+
+func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
+	longest := time.Duration(0)
+	services := v.ServicesOf(i.ID)
+	for _, s := range services {
+		longest = max(longest, s.DrainFor)
+	}
+	addr := i.Addr
+	if i.Isolated {
+		addr = ""
+	}
+	return &model.Assignment{
+		ID: i.ID, Generation: i.Generation, Machine: i.Machine, Desired: i.Desired,
+		Ended: i.Desired == model.WantRunning &&
+			(i.Status == model.Stopped || i.Status == model.Failed || i.Status == model.Unknown),
+		Name: i.Name, BaseImage: i.BaseImage, ImageDigest: i.ImageDigest, Command: i.Command, Env: i.Env,
+		CPULimit: i.CPULimit, MemLimitMB: i.MemLimitMB, Addr: addr, Volumes: i.Volumes, DiskLimitMB: i.DiskLimitMB,
+		Entrypoint: i.Entrypoint, Capabilities: i.AddedCapabilities, Lease: i.Lease,
+		Idle:  slices.ContainsFunc(services, func(s *model.Service) bool { return s.OwnsInstance }),
+		Drain: fleet.DrainTimeLeft(i.DrainUntil, longest, now), Services: serviceAssignments(v, services, now),
+	}
+}
+
+// serviceAssignments returns the assignments for the services of an instance.
+func serviceAssignments(v View, services []*model.Service, now time.Time) []*model.ServiceAssignment {
+	out := []*model.ServiceAssignment{}
+	for _, s := range services {
+		if s.Gone() {
+			continue
+		}
+		standby := s.Replica != nil && !s.Replica.Serving || v.AnyInstance(s.InstanceID).Isolated
+		out = append(out, &model.ServiceAssignment{
+			ID: s.ProcessID(), Generation: s.Generation, Name: s.Name, Desired: s.Desired, Announced: onlyWatched(s),
+			Drain: fleet.DrainTimeLeft(s.DrainUntil, s.DrainFor, now),
+			Ended: s.Desired == model.WantRunning &&
+				(s.Status == model.ServiceStopped || s.Status == model.ServiceFailed),
+			DeployURL: s.DeployURL, SHA256: s.SHA256, Command: s.Command, Env: s.Env, User: s.User, Dir: s.Dir,
+			Port: s.Port, Publish: s.Publish, Checks: s.Checks, Restart: s.Restart, StopSignal: s.StopSignal,
+			Record: recordOf(v, s), MissingEnv: missingEnv(s),
+			SharedPort: s.SharedPort(), Standby: standby,
+		})
+	}
+	return out
+}
+
+// onlyWatched reports whether a node should check and expose a service without managing its process.
+func onlyWatched(s *model.Service) bool {
+	if s.Process != "" && s.Desired == model.WantTerminated {
+		return false // its node has a process to end, even if the service was announced
+	}
+	return s.Announced || s.Status == model.ServiceUnknown
+}

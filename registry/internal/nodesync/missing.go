@@ -1,0 +1,43 @@
+package nodesync
+
+import (
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// miss updates an instance that is absent from its node's report, although the node must have it.
+func (r *Registry) miss(v View, w *Writes, i *model.Instance) {
+	next := i.Clone()
+	switch i.Status {
+	case model.Terminating:
+		r.heartbeats.MarkTerminated(next, "its node confirmed that it is gone")
+		next.Lease = 0
+	case model.Unknown:
+		r.heartbeats.MarkTerminated(next, "its node no longer has it")
+	case model.Stopping:
+		now := state.Stamp(r.Opts.Now())
+		next.Status, next.StatusReason, next.EndedAt = model.Stopped, missingReason(v, i), &now
+		next.Reserved, next.PID, next.DrainUntil = false, nil, nil
+	case model.Provisioning, model.Running, model.Lost:
+		now := state.Stamp(r.Opts.Now())
+		next.Status, next.StatusReason, next.EndedAt = model.Failed, missingReason(v, i), &now
+		next.Reserved, next.PID, next.DrainUntil = false, nil, nil
+	default:
+		return
+	}
+	w.Instance(next, next.StatusReason)
+}
+
+// missingReason returns why an instance that its node does not have has ended. Only an instance that has run is known
+// to have been there.
+func missingReason(v View, i *model.Instance) string {
+	if i.StartedAt != nil || i.Status == model.Running || i.Status == model.Lost {
+		return "its node no longer has it"
+	}
+	if former := v.Meta().Lineage.Former; len(former) > 0 && i.DesiredRevision <= former[len(former)-1].Revision {
+		return "its node does not have it: it was never launched there, " +
+			"or was terminated after the restored backup was created; " +
+			"start it or terminate it"
+	}
+	return "its node does not have it"
+}

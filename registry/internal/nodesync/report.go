@@ -1,0 +1,249 @@
+package nodesync
+
+import (
+	"context"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/internal/volumes"
+)
+
+// ReportInstances applies the inventory of a node. Impossible parts are counted and ignored; they do not affect the
+// rest. It returns the machines of terminated instances, which the agent must remove.
+func (r *Registry) ReportInstances(ctx context.Context, in model.ReportInstancesInput) ([]string, int64, error) {
+	if err := in.Validate(); err != nil {
+		return nil, 0, err
+	}
+	known, err := r.CallingNode(ctx, r.View(), in.UID, in.Incarnation)
+	if err != nil {
+		return nil, 0, err
+	}
+	if err := r.checkHistory(ctx, known, &in); err != nil {
+		return nil, 0, err
+	}
+	var remove []string
+	revision, err := r.MutateAsNode(ctx, known.ID, func(v View, w *Writes) error {
+		n, err := r.CallingNode(ctx, v, in.UID, in.Incarnation)
+		if err != nil {
+			return err
+		}
+		if u := v.Allocation(n.UID); u.ReportIncarnation == in.Incarnation && in.Sequence <= u.ReportSequence {
+			remove = []string{}
+			return nil // a newer report has been applied
+		}
+		n = reportedNode(v, w, n, &in)
+		w.Reported(state.ReportMark{UID: n.UID, Incarnation: in.Incarnation, Sequence: in.Sequence})
+		remove = r.applyReport(v, w, n, &in, false)
+		for _, p := range r.participants {
+			p.ApplyReport(w, n, &in)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	r.heartbeats.MarkAlive(in.UID)
+	r.heartbeats.Beats.MarkReported(in.UID)
+	return remove, revision, nil
+}
+
+// reportedNode updates the images, features and volumes of a node from a report and returns the updated node.
+func reportedNode(v View, w *Writes, n *model.Node, in *model.ReportInstancesInput) *model.Node {
+	reason := ""
+	if images := core.Sorted(in.Images); in.Images != nil && !slices.Equal(images, n.Images) {
+		n = n.Clone()
+		n.Images, reason = images, "its images changed"
+	}
+	if features := core.Sorted(in.Features); in.Features != nil && !slices.Equal(features, n.Features) {
+		n = n.Clone()
+		n.Features, reason = features, "its features changed"
+	}
+	if in.Volumes != nil {
+		if after, news := volumes.ApplyReported(v, n, in.Volumes, in.VolumeDirectories); news {
+			n, reason = after, "its volumes changed"
+		}
+	}
+	if reason != "" {
+		volumes.WriteNode(v, w, n, reason)
+	}
+	return n
+}
+
+// applyReport updates a node's instances from a report. It matches a machine by its disk, which all generations of an
+// instance share, or else by the instance's id. restarted: the agent has just started. If it lacks an instance that
+// ran, its state directory is an older copy, and it must not launch the instance with an empty disk.
+func (r *Registry) applyReport(
+	v View, w *Writes, n *model.Node, in *model.ReportInstancesInput, restarted bool,
+) (remove []string) {
+	remove = []string{}
+	here := map[string]*model.Instance{}
+	for i := range v.InstancesOn(n.UID) {
+		if !writtenOff(i) {
+			here[core.DiskName(i.Machine)] = i
+		}
+	}
+	reported := map[model.InstanceID]bool{}
+	next := v.Meta().Sequences[model.InstanceSequence]
+	var found []*model.Instance
+	services := r.newFinder(v, w, n)
+	for k := range in.Instances {
+		m := &in.Instances[k]
+		i, known := r.recognised(v, n, here, m)
+		switch {
+		case known == isFound:
+			next++
+			found = append(found, r.foundOn(n, m, model.InstanceIDOf(next)))
+			w.Instance(found[len(found)-1], "found on a node")
+			services.find(found[len(found)-1], m)
+		case known == isElsewhere:
+			r.ignore(n, m, "it belongs to another node")
+		case i == nil || i.Status == model.Terminated:
+			remove = append(remove, m.Machine)
+			services.freeIDs(m)
+		default:
+			reported[i.ID] = true
+			i = renamed(w, r.caughtUp(v, w, i, m), m)
+			r.observe(w, n, i, m)
+			services.find(i, m)
+			services.observe(i, m)
+			services.missRemoved(i, m, in)
+		}
+	}
+	r.makeRoom(v, w, n, found, reported)
+	applied, there := r.applied(v, n, in), servicesIn(in)
+	for i := range v.InstancesOn(n.UID) {
+		ends := r.endServices(v, w, i,
+			func(s *model.Service) bool { return !there[s.ProcessID()] && applied(s.DesiredRevision) })
+		expected := applied(i.DesiredRevision) || i.Status == model.Unknown || restarted && core.WasRunning(i)
+		if !ends && !reported[i.ID] && expected {
+			r.miss(v, w, i)
+		}
+	}
+	return remove
+}
+
+// writtenOff reports whether an instance counts as terminated although its termination was not requested: its node was
+// forgotten, or no longer had it. If its machine appears again, it is kept.
+func writtenOff(i *model.Instance) bool {
+	return i != nil && i.Status == model.Terminated && i.Desired != model.WantTerminated
+}
+
+func (r *Registry) ignore(n *model.Node, m *model.InstanceReportInput, why string) {
+	r.Ignored.Add(1)
+	r.Logger.Warn("part of a report was ignored", "node", n.ID, "instance", m.ID,
+		"generation", m.Generation, "status", m.Status, "reason", why)
+}
+
+// foundOn returns an UNKNOWN instance with a new id for a machine that this registry did not launch. It is kept until
+// an operator decides about it.
+func (r *Registry) foundOn(n *model.Node, m *model.InstanceReportInput, id model.InstanceID) *model.Instance {
+	return &model.Instance{
+		ID: id, Name: reportedName(m), NodeUID: n.UID, Machine: m.Machine,
+		Type: model.TypeFor(m.CPULimit, m.MemLimitMB), CPULimit: m.CPULimit, MemLimitMB: m.MemLimitMB,
+		BaseImage: m.BaseImage, ImageDigest: m.ImageDigest,
+		AddedCapabilities: m.AddedCapabilities, CapabilityMask: m.CapabilityMask,
+		Command: []string{}, EnvNames: []string{}, Labels: model.Map{}, NodeSelector: model.Map{},
+		Volumes: append([]model.VolumeMount{}, m.Volumes...), DiskLimitMB: m.DiskLimitMB, Env: model.Map{},
+		Status:       model.Unknown,
+		StatusReason: "found on node " + string(n.ID) + "; this registry did not launch it: adopt or terminate it",
+		Desired:      model.WantRunning, Generation: m.Generation, Addr: m.Addr, PID: m.PID,
+		Reserved: m.Status != model.Stopped && m.Status != model.Failed, CreatedAt: state.Stamp(r.Opts.Now()),
+	}
+}
+
+// observe updates an instance from the report about its present generation.
+func (r *Registry) observe(w *Writes, n *model.Node, i *model.Instance, m *model.InstanceReportInput) {
+	s := reportedStatus(i, m)
+	switch {
+	case m.Generation < i.Generation || i.Status == model.Terminating || i.Status == model.Unknown:
+		return // the agent has not applied the desired state yet, or an operator has yet to decide about the instance
+	case m.Generation > i.Generation:
+		r.ignore(n, m, "its generation is newer than the registry's")
+		return
+	case s == "":
+		r.ignore(n, m, "its status is "+string(i.Status)+" here")
+		return
+	}
+	next := i.Clone()
+	next.Status = s
+	now := state.Stamp(r.Opts.Now())
+	switch s {
+	case model.Running:
+		next.StatusReason, next.PID, next.Reserved, next.DrainUntil = "", m.PID, true, nil
+		next.CapabilityMask = m.CapabilityMask
+		if i.StartedAt == nil || i.Status != model.Running {
+			next.StartedAt = &now
+		}
+	case model.Stopped, model.Failed:
+		next.StatusReason, next.PID, next.Reserved, next.DrainUntil = m.Reason, nil, false, nil
+		if (i.Status == model.Stopping || i.Status == model.Stopped) && m.Reason == driverStopped {
+			next.StatusReason = i.StatusReason // who stopped it, and why, is more useful
+		}
+		next.ExitCode, next.Output = m.ExitCode, m.Output
+		if i.Status != s {
+			next.EndedAt = &now
+		}
+	case model.Provisioning:
+		next.Reserved, next.StatusReason = true, m.Reason
+	case model.Stopping:
+		next.Reserved = true
+	}
+	if !sameInstance(i, next) {
+		w.Instance(next, changeReason(next))
+	}
+}
+
+// reportedStatus returns the status of an instance according to a report. It returns "" when the report is about
+// another generation, or when the transition is impossible.
+func reportedStatus(i *model.Instance, m *model.InstanceReportInput) model.InstanceStatus {
+	if m.Generation != i.Generation || i.Status == model.Terminating || i.Status == model.Unknown {
+		return ""
+	}
+	if s := statusOf(i, m.Status); s != "" && i.Status.MayBecome(s) {
+		return s
+	}
+	return ""
+}
+
+// statusOf returns the status that follows from a reported one, or "" when the report is impossible. An instance that
+// is STOPPING stays so until it has ended, and is then STOPPED, no matter how it ended.
+func statusOf(i *model.Instance, reported model.InstanceStatus) model.InstanceStatus {
+	ended := reported == model.Stopped || reported == model.Failed
+	switch {
+	case i.Status == model.Stopping && ended:
+		return model.Stopped
+	case i.Status == model.Stopping &&
+		(reported == model.Running || reported == model.Provisioning || reported == model.Stopping):
+		return model.Stopping
+	case i.Status == model.Stopped && ended:
+		return model.Stopped
+	case (i.Status == model.Stopped || i.Status == model.Failed) && !ended:
+		return "" // its capacity was released: only a start brings it back
+	case i.Status == model.Running && reported == model.Provisioning:
+		return model.Running // it starts again after a reboot of the host
+	case ended || reported == model.Running || reported == model.Provisioning || reported == model.Stopping:
+		return reported
+	}
+	return ""
+}
+
+// driverStopped is the reason that drivers report for instances that ended because they were stopped.
+const driverStopped = "stopped"
+
+func changeReason(i *model.Instance) string {
+	if i.StatusReason != "" {
+		return i.StatusReason
+	}
+	if i.Status == model.Running {
+		return "its process runs"
+	}
+	return "reported by its node"
+}
+
+func sameInstance(a, b *model.Instance) bool {
+	return a.Status == b.Status && a.StatusReason == b.StatusReason && a.Reserved == b.Reserved &&
+		a.CapabilityMask == b.CapabilityMask &&
+		core.EqualPointees(a.PID, b.PID) && core.EqualPointees(a.ExitCode, b.ExitCode) && a.Output == b.Output
+}

@@ -1,0 +1,234 @@
+package nodesync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/agentcalls"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// observe updates an instance's services from a report about a running machine. In all other cases their status follows
+// from that of the instance. An instance that restarts may have two machines while the former one drains.
+func (f *finder) observe(i *model.Instance, m *model.InstanceReportInput) {
+	runs := m.Status == model.Running && reportedStatus(i, m) == model.Running && i.Desired == model.WantRunning
+	for k := range m.Services {
+		s := f.present[m.Services[k].ID]
+		if s == nil || s.InstanceID != i.ID || s.Status == model.ServiceRemoving || s.Status == model.ServiceUnknown {
+			continue
+		}
+		s = f.caughtUp(s, m, &m.Services[k])
+		if runs {
+			f.r.observeService(f.w, i, s, &m.Services[k])
+		}
+	}
+}
+
+// servicesIn returns the ids of all services in a report.
+func servicesIn(in *model.ReportInstancesInput) map[model.ServiceID]bool {
+	there := map[model.ServiceID]bool{}
+	for _, m := range in.Instances {
+		for _, s := range m.Services {
+			there[s.ID] = true
+		}
+	}
+	return there
+}
+
+// endServices completes the removal of services that are gone from the node. It reports whether that begins the
+// termination of the instance.
+func (r *Registry) endServices(v View, w *Writes, i *model.Instance, gone func(*model.Service) bool) (ends bool) {
+	for _, s := range v.ServicesOf(i.ID) {
+		if s.Status != model.ServiceRemoving || !gone(s) {
+			continue
+		}
+		next := s.Clone()
+		r.fleet.MarkRemoved(next, "its node confirmed that it is gone")
+		r.fleet.CheckOutputs.Forget(s.ID)
+		w.Service(next, next.StatusReason)
+		if s.OwnsInstance && i.Status != model.Terminating {
+			r.fleet.BeginTermination(v, w, i, "its service "+string(s.ID)+" was removed")
+			ends = true
+		}
+	}
+	return ends
+}
+
+// observeService updates a service from the report about its present generation.
+func (r *Registry) observeService(w *Writes, i *model.Instance, s *model.Service, m *model.ServiceReportInput) {
+	if m.Generation != s.Generation || !observable(m.Status) {
+		return // the agent has not applied the desired state yet, or has not noticed that the instance runs
+	}
+	r.fleet.CheckOutputs.Store(s.ID, m.Checks, i.Env, s.Env)
+	next := s.Clone()
+	now := state.Stamp(r.Opts.Now())
+	next.Status = m.Status
+	// it quotes the log
+	next.StatusReason = model.Printable(core.HideValues(m.Reason, i.Env, s.Env), model.MaxReasonBytes)
+	if s.Desired == model.WantStopped && m.Status != model.ServiceStopped && m.Status != model.ServiceFailed {
+		next.Status = model.ServiceStopping
+	} else if s.Desired == model.WantStopped {
+		next.Status = model.ServiceStopped
+	}
+	next.Restarts, next.PID, next.ExitCode = m.Restarts, m.PID, m.ExitCode
+	if next.SHA256 == "" { // the first deployment fixes the checksum
+		next.SHA256 = m.SHA256
+	}
+	next.CheckResults = turned(s.CheckResults, m.Checks, now)
+	next.Health, next.HealthReason = m.Health, m.HealthReason
+	next.Health = state.HealthOf(next)
+	if next.Status == model.ServiceRunning || next.Status == model.ServiceStopped ||
+		next.Status == model.ServiceFailed {
+		next.DrainUntil = nil
+	}
+	switch {
+	case next.Status == model.ServiceRunning && (s.Status != model.ServiceRunning || !core.EqualPointees(s.PID, m.PID)):
+		next.StartedAt, next.EndedAt = &now, nil
+	case (next.Status == model.ServiceStopped || next.Status == model.ServiceFailed) && s.Status != next.Status:
+		next.EndedAt = &now
+	}
+	next.Replica = observedReplica(s, next, m)
+	if sameService(s, next) {
+		return
+	}
+	w.Service(next, observed(s, next))
+}
+
+// observed returns a short description of the change that a report caused.
+func observed(s, next *model.Service) string {
+	switch {
+	case next.StatusReason != "":
+		return next.StatusReason
+	case next.Health != s.Health && next.HealthReason != "":
+		return next.HealthReason
+	case next.Status != s.Status && next.Status == model.ServiceRunning:
+		return "its process runs"
+	case next.Status != s.Status && next.Status == model.ServiceStopped:
+		return "it has ended"
+	case next.Status != s.Status:
+		return "reported by its node"
+	case next.Health != s.Health && next.Health == model.HealthOK && len(next.CheckResults) > 0:
+		return "all of its checks are OK"
+	}
+	for _, c := range next.CheckResults {
+		turned := func(before model.CheckResult) bool { return before.Name == c.Name && before.Status == c.Status }
+		if !slices.ContainsFunc(s.CheckResults, turned) {
+			return fmt.Sprintf("its check %s is %s", c.Name, c.Status)
+		}
+	}
+	switch {
+	case next.Restarts > s.Restarts:
+		return "it was started again"
+	case !core.EqualPointees(s.PID, next.PID):
+		return "its process was replaced"
+	}
+	return "reported by its node"
+}
+
+// observable reports whether an agent can report that status while the instance runs. Only the registry sets the
+// others.
+func observable(s model.ServiceStatus) bool {
+	switch s {
+	case model.ServiceDeploying, model.ServiceRunning, model.ServiceRestarting,
+		model.ServiceStopping, model.ServiceStopped, model.ServiceFailed:
+		return true
+	}
+	return false
+}
+
+// turned returns the status of each check and since when it has had that status. It leaves out the output and the time
+// of the last run, which change often.
+func turned(before, reported []model.CheckResult, now time.Time) []model.CheckResult {
+	out := make([]model.CheckResult, 0, len(reported))
+	for _, c := range reported {
+		since := &now
+		for _, old := range before {
+			if old.Name == c.Name && old.Status == c.Status {
+				since = old.Since
+			}
+		}
+		out = append(out, model.CheckResult{Name: c.Name, Status: c.Status, Since: since})
+	}
+	return out
+}
+
+func sameService(a, b *model.Service) bool {
+	same := func(x, y model.CheckResult) bool { return x.Name == y.Name && x.Status == y.Status }
+	return a.SHA256 == b.SHA256 && a.Status == b.Status && a.StatusReason == b.StatusReason &&
+		a.Health == b.Health && a.HealthReason == b.HealthReason && core.EqualPointees(a.Replica, b.Replica) &&
+		a.Restarts == b.Restarts && core.EqualPointees(a.PID, b.PID) && core.EqualPointees(a.ExitCode, b.ExitCode) &&
+		slices.EqualFunc(a.CheckResults, b.CheckResults, same)
+}
+
+// reportable returns the service if the caller may report its TTL checks, otherwise nil. For a REGISTRAR, the key's
+// scope must contain the service.
+func (r *Registry) reportable(ctx context.Context, idOrName string) (*model.Service, error) {
+	p := model.PrincipalOf(ctx)
+	if p.Role != model.Registrar {
+		return r.FindService(state.ScopeOf(ctx), idOrName)
+	}
+	s, err := r.FindService(state.Scope{}, idOrName)
+	if s != nil && p.Scope.HasService(s.Name) || s == nil && p.Scope.HasService(idOrName) {
+		return s, err
+	}
+	return nil, nil
+}
+
+// ReportCheck forwards the result of a service's own TTL check to its agent. UNAVAILABLE: the agent is not connected;
+// retry.
+func (r *Registry) ReportCheck(ctx context.Context, in model.ReportCheckInput) (*model.Service, error) {
+	if err := in.Validate(); err != nil {
+		return nil, err
+	}
+	s, err := r.reportable(ctx, string(in.ServiceID))
+	if err != nil {
+		return nil, err
+	}
+	v := r.View()
+	if s == nil || s.Gone() {
+		return nil, core.ServiceNotFound(in.ServiceID)
+	}
+	if !slices.ContainsFunc(s.Checks, func(c model.Check) bool {
+		return c.Name == in.Check && c.Kind == model.TTLCheck
+	}) {
+		return nil, model.InvalidField("check", "service %s has no TTL check %q", s.ID, in.Check)
+	}
+	timed, cancel := context.WithTimeout(ctx, agentcalls.AnswerTime)
+	defer cancel()
+	request := model.AgentRequest{
+		Check: &model.CheckRequest{Service: s.ProcessID(), Check: in.Check, Status: in.Status, Output: in.Output},
+	}
+	answer, err := r.agentcalls.Requests.Ask(timed, state.NodeOf(v.AnyInstance(s.InstanceID)), request)
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case errors.Is(err, context.DeadlineExceeded), err == nil && answer == nil:
+		return nil, model.Errorf(model.Unavailable,
+			"the agent of service %s is not connected: report the result again in a moment", s.ID)
+	case err != nil:
+		return nil, err
+	case answer.Code != nil:
+		return nil, model.Errorf(*answer.Code, "the agent of %s did not accept the result: %s", s.ID, answer.Message)
+	}
+	return s, nil
+}
+
+// observedReplica returns the place of a service in its app after a report. next has the report applied.
+func observedReplica(s, next *model.Service, m *model.ServiceReportInput) *model.Replica {
+	if s.Replica == nil {
+		return nil
+	}
+	replica := *s.Replica
+	replica.Forwarded = replica.Forwarded || m.Forwarded
+	fell := s.Health == model.HealthOK && (next.Health == model.HealthBad || next.Health == model.HealthWarning)
+	if fell && !replica.Serving && replica.Number > 0 && replica.Flapped == "" {
+		replica.Flapped = cmp.Or(next.HealthReason, next.StatusReason, "it was "+string(next.Health))
+	}
+	return &replica
+}

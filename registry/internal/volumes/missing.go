@@ -1,0 +1,168 @@
+package volumes
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// DirectoryStatus compares the directory on a node with the volume that this node had.
+func DirectoryStatus(v View, n *model.Node, name string) model.VolumeStatus {
+	switch o := n.VolumeIdentity(name); {
+	case !o.Used:
+		return model.VolumePresent
+	case !slices.Contains(n.Volumes, name):
+		return model.VolumeMissing
+	case o.Found != o.ID, o.Empty && !mayBeEmpty(v, o):
+		return model.VolumeReplaced
+	}
+	return model.VolumePresent
+}
+
+// volumeStatus is DirectoryStatus that also detects a directory which stands in for the lost volume of another node.
+func volumeStatus(v View, n *model.Node, name string) model.VolumeStatus {
+	status := DirectoryStatus(v, n, name)
+	if status == model.VolumePresent && IsOtherVolume(v, n, name) && len(trueHolders(v, name)) == 0 {
+		return model.VolumeReplaced
+	}
+	return status
+}
+
+// IsOtherVolume reports whether a directory only shares its name with the volume that the record describes.
+func IsOtherVolume(v View, n *model.Node, name string) bool {
+	o := v.VolumeRecord(name)
+	differs := o != nil && o.VolumeID != "" && HasIDs(n) && n.VolumeIdentity(name).Found != o.VolumeID
+	return differs || isSpareDirectory(v, n, name)
+}
+
+// isSpareDirectory reports whether a node has an unused, empty directory for a volume whose home is another node.
+func isSpareDirectory(v View, n *model.Node, name string) bool {
+	here, o := n.VolumeIdentity(name), v.VolumeRecord(name)
+	return here.Empty && !here.Used && o != nil && o.Home != "" && o.Home != n.UID
+}
+
+// trueHolders returns the holders of a volume except for nodes with another volume of its name.
+func trueHolders(v View, name string) []*model.Node {
+	return slices.DeleteFunc(HoldingNodes(v, name), func(n *model.Node) bool { return IsOtherVolume(v, n, name) })
+}
+
+// missingText continues "the volume NAME" for a status other than PRESENT.
+func missingText(n *model.Node, name string, status model.VolumeStatus) string {
+	if status == model.VolumeMissing {
+		return fmt.Sprintf("is missing on node %s: mount its disk there", n.ID)
+	}
+	kind := "another directory"
+	if n.VolumeIdentity(name).Empty {
+		kind = "an empty directory"
+	}
+	return fmt.Sprintf("is missing on node %s, and %s is in its place: mount its disk there, or run muster volume "+
+		"accept %s to use that directory", n.ID, kind, name)
+}
+
+// whereMissing returns missingText for a HEALTHY node that should have a volume, or "".
+func whereMissing(v View, name string) string {
+	for n := range v.LiveNodes() {
+		if o := n.VolumeIdentity(name); n.Status != model.Healthy || !o.Used && !o.Empty || isSuperseded(v, n, name) {
+			continue
+		}
+		if status := volumeStatus(v, n, name); status != model.VolumePresent {
+			return missingText(n, name, status)
+		}
+	}
+	return ""
+}
+
+// MissingOnNode returns the reason against a node on which one of these volumes is missing, or "".
+func MissingOnNode(v View, n *model.Node, volumes []string) string {
+	for _, name := range volumes {
+		if status := DirectoryStatus(v, n, name); status != model.VolumePresent {
+			return "the volume " + name + " " + missingText(n, name, status)
+		}
+	}
+	return ""
+}
+
+// MissingConditions returns a condition for each missing volume of a node.
+func MissingConditions(v View, n *model.Node) (out []model.NodeCondition) {
+	for _, o := range n.VolumeIdentities {
+		status := volumeStatus(v, n, o.Name)
+		if status == model.VolumePresent || RestoreOf(v, o.Name) != nil || isSuperseded(v, n, o.Name) {
+			continue
+		}
+		c := model.NodeCondition{Code: model.MissingVolume, Object: o.Name}
+		c.Message = "the volume " + o.Name + " " + missingText(n, o.Name, status) + ". If the data is lost, "
+		if len(appMountsOf(v, o.Name, "")) > 0 {
+			c.Message += "run muster app recover for its app"
+		} else {
+			c.Message += "run muster volume restore or muster volume remove"
+			c.Notice = core.Count(UsersOf(v, n.UID, o.Name)) == 0
+		}
+		out = append(out, c)
+	}
+	return out
+}
+
+// AcceptVolume makes the directory that is in the place of a volume the volume. Apps that wait for it start.
+// CONFLICT: the volume is not REPLACED, or a job uses it.
+func (r *Registry) AcceptVolume(ctx context.Context, in model.AcceptVolumeInput) (*model.Volume, int64, error) {
+	if err := core.RequireWholeCluster(ctx); err != nil {
+		return nil, 0, err
+	}
+	if err := in.Validate(); err != nil {
+		return nil, 0, err
+	}
+	var out *model.Volume
+	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+		n, err := nodeOfVolume(v, in.Name, in.NodeID)
+		if err != nil {
+			return err
+		}
+		if err := checkAcceptable(v, n, in.Name); err != nil {
+			return err
+		}
+		found := FoundIdentity(n, in.Name)
+		reason := "a directory on " + string(n.ID) + " was accepted as the volume " + in.Name
+		SetIdentity(w, n.UID, found, reason)
+		for other := range state.Where(NodesWithVolumes(v), func(other *model.Node) bool {
+			return other.UID != n.UID
+		}) {
+			if DirectoryStatus(v, other, in.Name) == model.VolumeMissing {
+				SetIdentity(w, other.UID, model.VolumeIdentity{Name: in.Name}, reason)
+			}
+		}
+		ChangeRecord(v, w, in.Name, reason, func(o *model.VolumeRecord) {
+			if o.Home != "" && len(trueHolders(v, in.Name)) == 0 {
+				o.Home, o.VolumeID = n.UID, found.ID
+			}
+			o.Superseded = slices.DeleteFunc(slices.Clone(o.Superseded), func(id string) bool { return id == found.ID })
+		})
+		out = &model.Volume{Name: in.Name, NodeUID: n.UID, ID: found.ID, Status: model.VolumePresent}
+		return nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return out, revision, nil
+}
+
+func checkAcceptable(v View, n *model.Node, name string) error {
+	const delay = "A node reports a new directory within a few seconds"
+	switch status := volumeStatus(v, n, name); {
+	case n.Status != model.Healthy:
+		return model.Errorf(model.Conflict, "node %s is %s, so its directories are unknown: wait for it",
+			n.ID, n.Status)
+	case RestoreOf(v, name) != nil || JobUsing(v, n.UID, name) != nil:
+		return model.Errorf(model.Conflict, "a job uses the volume %s: see muster volume jobs", name)
+	case status == model.VolumeMissing:
+		return model.Errorf(model.Conflict, "node %s has no directory volumes/%s to accept: mount its disk, or put "+
+			"the data there. %s", n.ID, name, delay)
+	case status == model.VolumePresent:
+		return model.Errorf(model.Conflict, "node %s has the volume %s itself, so there is nothing to accept. %s",
+			n.ID, name, delay)
+	}
+	return nil
+}

@@ -1,0 +1,171 @@
+package volumes
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+)
+
+// Review compares the data that the replicas of an app see before and after a change.
+type Review struct {
+	v             View
+	app           *model.App // after the change
+	release       *model.Release
+	before, after []replicaMount
+
+	Volumes  []model.PlannedVolume
+	Warnings []model.Warning
+	Refusal  error // why the change must not be made
+}
+
+// replicaMount is a mount of the replica with a number; 0: of all replicas.
+type replicaMount struct {
+	model.VolumeMount
+	number int
+}
+
+// source returns the name of the volume, or the path of the host directory.
+func (m replicaMount) source() string { return m.Name + m.HostPath }
+
+func (m replicaMount) hasSourceOf(other replicaMount) bool { return m.source() == other.source() }
+
+func (m replicaMount) isSame(other replicaMount) bool {
+	return m.hasSourceOf(other) && m.Path == other.Path
+}
+
+// replicaMounts returns the mounts of all replicas. An app without replicas keeps those of the first.
+func replicaMounts(a *model.App, release *model.Release) (all []replicaMount) {
+	for _, m := range release.Spec.Volumes {
+		all = append(all, replicaMount{m, 0})
+	}
+	for number := range max(a.Replicas, 1) {
+		for _, m := range OwnMounts(a, release, number+1) {
+			all = append(all, replicaMount{m, number + 1})
+		}
+	}
+	return all
+}
+
+// ReviewChange returns what happens to the volumes of an app when it changes from before, which is nil for a new app,
+// to a with a release. v does not have the change yet.
+func ReviewChange(v View, before, a *model.App, release *model.Release) *Review {
+	c := &Review{v: v, app: a, release: release, after: replicaMounts(a, release)}
+	c.Volumes, c.Warnings = []model.PlannedVolume{}, []model.Warning{}
+	if before != nil {
+		c.before = replicaMounts(before, v.Release(a.ID, cmp.Or(before.TargetRelease, before.LatestRelease)))
+	}
+	for _, m := range c.after {
+		c.reviewMount(m)
+		c.warnOfHiding(m)
+	}
+	for _, path := range release.TemporaryVolumes {
+		c.addVolume(replicaMount{VolumeMount: model.VolumeMount{Path: path}}, model.UseTemporary, nil)
+	}
+	warned := map[string]bool{} // by path: one replica stands for all
+	for _, m := range c.before {
+		if slices.ContainsFunc(c.after, m.isSame) || !c.exists(m) {
+			continue
+		}
+		c.addVolume(m, model.UseLeftBehind, nil)
+		if scaledAway := m.number > max(a.Replicas, 1); !scaledAway && !warned[m.Path] {
+			warned[m.Path] = true
+			c.warnOfLeaving(m)
+		}
+	}
+	if before == nil {
+		c.warnOfPredecessor()
+	}
+	c.warnOfMigration()
+	c.warnOfTmp()
+	return c
+}
+
+func (c *Review) addVolume(m replicaMount, use model.VolumeUse, sharedWith []string) {
+	o := model.PlannedVolume{Path: m.Path, Volume: m.source(), Use: use}
+	o.SharedWith = append([]string{}, sharedWith...)
+	if m.number > 0 {
+		o.Replica = model.ReplicaName(c.app.Name, m.number)
+	}
+	c.Volumes = append(c.Volumes, o)
+}
+
+// exists reports whether the source of a mount may have data, even if its node is away.
+func (c *Review) exists(m replicaMount) bool {
+	if o := c.v.VolumeRecord(m.Name); m.Name == "" || o != nil && o.Home != "" || RestoreOf(c.v, m.Name) != nil {
+		return true
+	}
+	return len(HomeNodes(c.v, &model.Instance{Volumes: []model.VolumeMount{m.VolumeMount}})) > 0
+}
+
+// reviewMount adds a mount that the app has after the change.
+func (c *Review) reviewMount(m replicaMount) {
+	if m.Name == "" {
+		c.addVolume(m, model.UseKept, nil)
+		return
+	}
+	apps := appMountsOf(c.v, m.Name, c.app.ID)
+	users := appPaths(apps)
+	writers := appPaths(slices.DeleteFunc(slices.Clone(apps), func(other appMount) bool { return other.ReadOnly }))
+	for _, i := range c.otherInstances(m.Name) {
+		users = append(users, string(i.ID))
+		if slices.ContainsFunc(i.Volumes, func(o model.VolumeMount) bool { return o.Name == m.Name && !o.ReadOnly }) {
+			writers = append(writers, string(i.ID))
+		}
+	}
+	severalReplicas := m.number == 0 && !m.ReadOnly && c.app.Replicas > 1
+	switch {
+	case !c.exists(m) && len(users) == 0:
+		c.addVolume(m, model.UseNew, nil)
+	case len(users) > 0 || severalReplicas:
+		c.addVolume(m, model.UseShared, users)
+	default:
+		c.addVolume(m, model.UseKept, nil)
+	}
+	if slices.Contains(c.release.SharedVolumes(), m.Name) {
+		return
+	}
+	if severalReplicas {
+		c.warnOfReplicas(m)
+	}
+	c.warnOfOthers(m, writers)
+	c.refuseSecondDatabase(m, apps)
+}
+
+// otherInstances returns the instances outside of apps that mount a volume.
+func (c *Review) otherInstances(name string) (found []*model.Instance) {
+	for n := range NodesWithVolumes(c.v) {
+		if !IsOnNode(c.v, n, name) {
+			continue
+		}
+		for i := range UsersOf(c.v, n.UID, name) {
+			if core.ReplicaIn(c.v, i) == nil && i.Desired != model.WantTerminated {
+				found = append(found, i)
+			}
+		}
+	}
+	return found
+}
+
+// isNewAccess reports whether the app could not read a volume before, or is about to become one of its writers.
+func (c *Review) isNewAccess(m replicaMount) bool {
+	return !slices.ContainsFunc(c.before,
+		func(old replicaMount) bool { return old.hasSourceOf(m) && (m.ReadOnly || !old.ReadOnly) })
+}
+
+// refuseSecondDatabase refuses a new writable mount of another project's volume at a path that both images declare.
+func (c *Review) refuseSecondDatabase(m replicaMount, others []appMount) {
+	declares := func(r *model.Release) bool { return r.OCI != nil && slices.Contains(r.OCI.Config.Volumes, m.Path) }
+	if m.ReadOnly || !declares(c.release) || !c.isNewAccess(m) {
+		return
+	}
+	for _, other := range others {
+		owner := core.AppPath(other.app)
+		if other.app.Project != c.app.Project && declares(other.release) && owner == OwnerOf(c.v, m.Name) {
+			c.Refusal = model.Errorf(model.Conflict, "the volume %s belongs to %s, and both images keep their data "+
+				"in %s, so two writers would destroy it: %s. If they can share it, %s",
+				m.Name, owner, m.Path, c.separateAdvice(m), sharedAdvice(m.VolumeMount))
+		}
+	}
+}

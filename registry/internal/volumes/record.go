@@ -1,0 +1,247 @@
+package volumes
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+const recordEdge = "record:"
+
+// VolumeRecord returns the record of a volume, or nil. A key that is limited to some nodes sees none.
+func (r *Registry) VolumeRecord(scope state.Scope, name string) *model.VolumeRecord {
+	if v := r.ViewOf(scope); v.Scope.All() {
+		return v.VolumeRecord(name)
+	}
+	return nil
+}
+
+// VolumeRecords returns a page of the records in order of their name.
+func (r *Registry) VolumeRecords(scope state.Scope, page model.PageInput) (*model.VolumeRecordConnection, error) {
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after, err := core.ParseNamedCursor(page.After, recordEdge, func(string) bool { return false })
+	if err != nil {
+		return nil, err
+	}
+	v := r.ViewOf(scope)
+	all := state.Where(v.VolumeRecords(), func(*model.VolumeRecord) bool { return v.Scope.All() })
+	key := func(o *model.VolumeRecord) string { return recordEdge + o.Name }
+	past := state.Where(all, func(o *model.VolumeRecord) bool { return o.Name > after })
+	records, info := core.TakePage(past, limit, after, key)
+	c := &model.VolumeRecordConnection{PageInfo: info, Count: func() int { return core.Count(all) }}
+	c.Edges = []*model.VolumeRecordEdge{}
+	for _, o := range records {
+		c.Edges = append(c.Edges, &model.VolumeRecordEdge{Cursor: core.EdgeCursor(key(o)), Node: o})
+	}
+	return c, nil
+}
+
+// VolumeRecordsOf returns the records of an app's volumes.
+func (r *Registry) VolumeRecordsOf(a *model.App) []*model.VolumeRecord {
+	v, records := r.View(), []*model.VolumeRecord{}
+	for _, set := range SetsOf(v, a) {
+		for _, name := range set.BackedUp {
+			if o := v.VolumeRecord(name); o != nil {
+				records = append(records, o)
+			}
+		}
+	}
+	return records
+}
+
+// ChangeRecord writes the record of a volume if change makes it differ. It deletes a record that has nothing to say.
+func ChangeRecord(v View, w *Writes, name, reason string, change func(*model.VolumeRecord)) {
+	blank := &model.VolumeRecord{Name: name}
+	before := cmp.Or(v.VolumeRecord(name), blank)
+	next := before.Clone()
+	change(next)
+	switch {
+	case reflect.DeepEqual(before, next):
+	case next.Home != "" || next.App != "" || next.Every > 0,
+		len(next.Backups)+len(next.Kept)+len(next.Superseded) > 0:
+		w.VolumeRecord(next, reason)
+	case before != blank:
+		w.ForgetVolumeRecord(before, reason)
+	}
+}
+
+// forgetVolume records that an operator has removed a volume. Its backups stay.
+func forgetVolume(v View, w *Writes, n *model.Node, name string) {
+	for o := range v.VolumeRecords() {
+		ChangeRecord(v, w, o.Name, "the volume "+name+" was removed", func(o *model.VolumeRecord) {
+			if o.Name == name && (o.Home == "" || o.Home == n.UID) {
+				o.Home, o.Every, o.Failure, o.App = "", 0, "", ""
+				o.VolumeID, o.Owner = "", ""
+			}
+			if k := slices.Index(o.Kept, model.KeptVolume{Name: name, Node: n.ID}); k >= 0 {
+				o.Kept = slices.Delete(slices.Clone(o.Kept), k, k+1)
+			}
+		})
+	}
+}
+
+// Set has the volumes of a replica, which are backed up, verified and recovered together.
+type Set struct {
+	App     *model.App // nil: a single volume without an app
+	Release *model.Release
+	Number  int
+	Mounted []string
+	// BackedUp is mounted without the volumes that the first replica mounts too.
+	BackedUp []string
+}
+
+// SetsOf returns the sets of an app. It has one for each replica only if these have separate volumes.
+func SetsOf(v View, a *model.App) (sets []Set) {
+	release := v.Release(a.ID, cmp.Or(a.TargetRelease, a.LatestRelease))
+	if release == nil || !release.HasVolumes() {
+		return nil
+	}
+	shared := NamesOf(release.Spec.Volumes)
+	for number := 1; number == 1 || number <= a.Replicas && len(release.OwnVolumes()) > 0; number++ {
+		own := NamesOf(OwnMounts(a, release, number))
+		set := Set{App: a, Release: release, Number: number, Mounted: slices.Concat(shared, own), BackedUp: own}
+		if number == 1 {
+			set.BackedUp = set.Mounted
+		}
+		sets = append(sets, set)
+	}
+	return sets
+}
+
+// NamesOf returns the names of the volumes among some mounts.
+func NamesOf(mounts []model.VolumeMount) (names []string) {
+	for _, m := range mounts {
+		if m.Name != "" {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// SetOf returns the set in which a volume is backed up. Of several apps, it prefers the app in its record.
+func SetOf(v View, name string) Set {
+	found := Set{Mounted: []string{name}, BackedUp: []string{name}}
+	for a := range v.Apps() {
+		for _, set := range SetsOf(v, a) {
+			o := v.VolumeRecord(name)
+			if slices.Contains(set.BackedUp, name) && (found.App == nil || o != nil && o.App == core.AppPath(a)) {
+				found = set
+			}
+		}
+	}
+	return found
+}
+
+// Policy returns how the set is backed up.
+func (s Set) Policy(v View) *model.BackupPolicy {
+	if s.App != nil {
+		return s.App.Backup.Policy()
+	}
+	p := model.BackupSettings{}.Policy()
+	if o := v.VolumeRecord(s.Mounted[0]); o != nil {
+		p.Every = o.Every
+	}
+	return p
+}
+
+// HoldingNodes returns the nodes that have a volume, without copies that are about to be renamed.
+func HoldingNodes(v View, name string) []*model.Node {
+	v.Scope = state.Scope{}
+	return slices.Collect(state.Where(NodesWithVolumes(v), func(n *model.Node) bool { return IsOnNode(v, n, name) }))
+}
+
+// IsOnNode reports whether a node has a copy of a volume that counts.
+func IsOnNode(v View, n *model.Node, name string) bool {
+	return n != nil && n.HasVolume(name) && DirectoryStatus(v, n, name) == model.VolumePresent &&
+		!isSuperseded(v, n, name) && !isSpareDirectory(v, n, name)
+}
+
+// WhyAwaited returns why a new replica cannot have one of its volumes on any node, or "".
+func WhyAwaited(v View, a *model.App, i *model.Instance) string {
+	for _, name := range NamesOf(i.Volumes) {
+		if j := RestoreOf(v, name); j != nil {
+			return fmt.Sprintf("its volume %s is being restored on %s (%s)", name, j.Node, j.ID)
+		}
+		if where := WhereLost(v, name); where != "" {
+			return fmt.Sprintf("its volume %s %s. To continue from a backup, run muster app recover %s",
+				name, where, core.AppPath(a))
+		}
+	}
+	return ""
+}
+
+// WhereLost says what has happened to a volume that exists or has existed, and is on no HEALTHY node; otherwise "".
+func WhereLost(v View, name string) string {
+	nodes := trueHolders(v, name)
+	if slices.ContainsFunc(nodes, func(n *model.Node) bool { return n.Status == model.Healthy }) {
+		return ""
+	}
+	if len(nodes) > 0 {
+		return fmt.Sprintf("is on node %s, which is %s", nodes[0].ID, nodes[0].Status)
+	}
+	if where := whereMissing(v, name); where != "" {
+		return where
+	}
+	o := v.VolumeRecord(name)
+	if o == nil || o.Home == "" {
+		return ""
+	}
+	switch n := v.NodeByUID(o.Home); {
+	case n == nil:
+		return "was on a node that is gone"
+	case n.Live():
+		return "has disappeared from node " + string(n.ID) + ": check that its disk is mounted"
+	default:
+		return "was on node " + string(n.ID) + ", which has left the cluster"
+	}
+}
+
+// lateAfter is added to two intervals before a backup counts as overdue, because backups take time.
+const lateAfter = 10 * time.Minute
+
+// BackupConditions returns the conditions about the scheduled backups of volumes.
+func BackupConditions(v View, now time.Time) (out []*model.Condition) {
+	reasons, since := map[model.ConditionName][]string{}, map[model.ConditionName]time.Time{}
+	add := func(name model.ConditionName, o *model.VolumeRecord, at time.Time, reason string) {
+		reasons[name] = append(reasons[name], o.Name+": "+reason)
+		if len(reasons[name]) == 1 || at.Before(since[name]) {
+			since[name] = at
+		}
+	}
+	for o := range state.Where(v.VolumeRecords(), func(o *model.VolumeRecord) bool { return o.Every > 0 }) {
+		if o.Failure != "" {
+			add(model.VolumeBackupLate, o, *cmp.Or(o.AttemptedAt, &now), o.Failure)
+		} else if len(o.Backups) > 0 && now.Sub(o.Backups[0].At) > 2*o.Every+lateAfter {
+			at := o.Backups[0].At
+			add(model.VolumeBackupLate, o, at.Add(o.Every), "its newest backup is from "+at.Format(time.RFC3339))
+		}
+		if test := o.Verification; test != nil && !test.Restorable {
+			add(model.VolumeBackupUnverified, o, test.At, test.Reason)
+		}
+	}
+	for _, name := range []model.ConditionName{model.VolumeBackupLate, model.VolumeBackupUnverified} {
+		const named = 3
+		if texts := reasons[name]; len(texts) > 0 {
+			if more := len(texts) - named; more > 0 {
+				texts = append(texts[:named], fmt.Sprintf("%d more", more))
+			}
+			if !v.Scope.All() {
+				texts = []string{"the backups of some volumes need attention"}
+			}
+			out = append(out, &model.Condition{
+				Name: name, Status: model.Holds, Since: state.Stamp(since[name]), Reason: strings.Join(texts, "; "),
+			})
+		}
+	}
+	return out
+}

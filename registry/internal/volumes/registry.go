@@ -1,0 +1,26 @@
+package volumes
+
+import (
+	"sync"
+
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// Short names for the parameters of mutations.
+type (
+	View   = state.View
+	Writes = state.Writes
+)
+
+// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Registry struct {
+	*core.Core
+
+	directories sync.Map // model.NodeUID to the []model.VolumeDirectory of its newest report
+}
+
+// New returns the area. It starts nothing.
+func New(c *core.Core) *Registry {
+	return &Registry{Core: c}
+}

@@ -1,0 +1,273 @@
+package volumes
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+	"github.com/muster-cloud/muster/registry/scheduler"
+)
+
+// VolumesOn returns the volumes of a node in order of their name.
+func (r *Registry) VolumesOn(n *model.Node) []*model.Volume {
+	return slices.Collect(volumesOf(r.View(), n))
+}
+
+func volumesOf(v View, n *model.Node) iter.Seq[*model.Volume] {
+	return func(yield func(*model.Volume) bool) {
+		for _, name := range knownVolumes(n) {
+			if !yield(volumeOn(v, n, name)) {
+				return
+			}
+		}
+	}
+}
+
+func volumeOn(v View, n *model.Node, name string) *model.Volume {
+	return &model.Volume{
+		Name:     name,
+		NodeUID:  n.UID,
+		Removing: slices.Contains(n.RemovingVolumes, name),
+		ID:       n.VolumeIdentity(name).ID,
+		Status:   volumeStatus(v, n, name),
+	}
+}
+
+// Volumes returns a page of the volumes in order of their name. With the id or uid of a node, it returns only the
+// volumes of that node.
+func (r *Registry) Volumes(scope state.Scope, nodeID *string, page model.PageInput) (*model.VolumeConnection, error) {
+	limit, err := page.Limit()
+	if err != nil {
+		return nil, err
+	}
+	after, err := core.ParseCursor(page.After, core.IsVolumeKey)
+	if err != nil {
+		return nil, err
+	}
+	v := r.ViewOf(scope)
+	uid, err := core.ResolveNodeUID(v, nodeID)
+	if err != nil {
+		return nil, err
+	}
+	var all []*model.Volume
+	for n := range NodesWithVolumes(v) {
+		if uid == "" || uid == n.UID {
+			all = slices.AppendSeq(all, volumesOf(v, n))
+		}
+	}
+	slices.SortFunc(all, func(a, b *model.Volume) int { return strings.Compare(volumeKey(a), volumeKey(b)) })
+	past := state.Where(slices.Values(all), func(o *model.Volume) bool { return volumeKey(o) > after })
+	volumes, info := core.TakePage(past, limit, after, volumeKey)
+	c := &model.VolumeConnection{
+		Edges:    make([]*model.VolumeEdge, 0, len(volumes)),
+		PageInfo: info,
+		Count:    func() int { return len(all) },
+	}
+	for _, o := range volumes {
+		c.Edges = append(c.Edges, &model.VolumeEdge{Cursor: core.EdgeCursor(volumeKey(o)), Node: o})
+	}
+	return c, nil
+}
+
+// volumeKey is the sort key of volumes: by name, then by node. Names contain no slash.
+func volumeKey(o *model.Volume) string { return o.Name + "/" + string(o.NodeUID) }
+
+// NodesWithVolumes walks the nodes that have volumes, including pruned ones, which can return.
+func NodesWithVolumes(v View) iter.Seq[*model.Node] {
+	return state.Where(v.Nodes(),
+		func(n *model.Node) bool { return n.Status != model.Removed && !n.Forgotten && v.Scope.SeesNode(n) })
+}
+
+// VolumeUsers returns the instances that use a volume, including stopped ones, in order of their number.
+func (r *Registry) VolumeUsers(o *model.Volume) []*model.Instance {
+	return slices.AppendSeq([]*model.Instance{}, UsersOf(r.View(), o.NodeUID, o.Name))
+}
+
+// UsersOf walks the instances on a node that use a volume.
+func UsersOf(v View, uid model.NodeUID, name string) iter.Seq[*model.Instance] {
+	return state.Where(v.InstancesOn(uid),
+		func(i *model.Instance) bool { return i.Status != model.Terminated && IsMounted(i, name) })
+}
+
+// IsMounted reports whether an instance mounts a volume.
+func IsMounted(i *model.Instance, name string) bool {
+	return slices.ContainsFunc(i.Volumes, func(m model.VolumeMount) bool { return m.Name == name })
+}
+
+// RemoveVolume orders a node to delete a volume. The volume is Removing until the node confirms, and new instances
+// cannot use it. A missing volume is only forgotten. CONFLICT: an instance or an app uses it, or several nodes have a
+// volume of that name and NodeID is empty.
+func (r *Registry) RemoveVolume(ctx context.Context, in model.RemoveVolumeInput) (*model.Volume, int64, error) {
+	if err := in.Validate(); err != nil {
+		return nil, 0, err
+	}
+	var out *model.Volume
+	revision, err := r.Mutate(ctx, func(v View, w *Writes) error {
+		v.Scope = state.ScopeOf(ctx)
+		n, err := nodeOfVolume(v, in.Name, in.NodeID)
+		if err != nil {
+			return err
+		}
+		if out = volumeOn(v, n, in.Name); out.Removing {
+			return nil
+		}
+		out.Removing = true
+		if err := checkRemovable(v, n, &in); err != nil {
+			return err
+		}
+		reason := "removal of its volume " + in.Name + " was requested"
+		if DirectoryStatus(v, n, in.Name) == model.VolumePresent {
+			after := n.Clone()
+			after.RemovingVolumes = core.Sorted(append(after.RemovingVolumes, in.Name))
+			w.AssignNode(after, reason)
+		} else { // whatever is in its place stays
+			SetIdentity(w, n.UID, FoundIdentity(n, in.Name), reason)
+		}
+		forgetVolume(v, w, n, in.Name)
+		return nil
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	return out, revision, nil
+}
+
+// checkRemovable refuses a volume that is in use, and a directory with files that is not the volume.
+func checkRemovable(v View, n *model.Node, in *model.RemoveVolumeInput) error {
+	if users := slices.Collect(UsersOf(v, n.UID, in.Name)); len(users) > 0 {
+		apps := appPaths(appMountsOf(v, in.Name, ""))
+		// the app would replace a terminated one
+		if len(apps) > 0 && v.Scope.All() && core.ReplicaIn(v, users[0]) != nil {
+			return model.Errorf(model.Conflict, "volume %s is used by the app %s, in %s: remove the app first",
+				in.Name, strings.Join(apps, ", "), listed(users))
+		}
+		return model.Errorf(model.Conflict,
+			"volume %s is used by %s: terminate these instances first; stopping them is not enough",
+			in.Name, listed(users))
+	}
+	if j := JobUsing(v, n.UID, in.Name); j != nil {
+		return model.Errorf(model.Conflict, "volume %s is used by %s: see muster volume jobs", in.Name, j.ID)
+	}
+	if DirectoryStatus(v, n, in.Name) == model.VolumeReplaced && !n.VolumeIdentity(in.Name).Empty {
+		return model.Errorf(model.Conflict, "another directory is in the place of volume %s on node %s: to delete "+
+			"that one, run muster volume accept %[1]s first", in.Name, n.ID)
+	}
+	seesApps := v.Scope.All()
+	v.Scope = state.Scope{}
+	apps, record := appPaths(appMountsOf(v, in.Name, "")), v.VolumeRecord(in.Name)
+	isSecondCopy := record != nil && record.Home != n.UID && IsOnNode(v, v.NodeByUID(record.Home), in.Name)
+	switch {
+	case len(apps) == 0 || isSecondCopy || in.Force && seesApps:
+		return nil
+	case !seesApps:
+		return model.Errorf(model.Conflict, "volume %s is used by an app: use a key for the whole cluster", in.Name)
+	}
+	return model.Errorf(model.Conflict, "volume %s is used by the app %s, even while that is stopped: remove the "+
+		"app first, or use --force to let it start with an empty volume", in.Name, strings.Join(apps, ", "))
+}
+
+// listed returns the ids of up to five instances and the number of others.
+func listed(instances []*model.Instance) string {
+	const most = 5
+	var ids []string
+	for _, i := range instances[:min(len(instances), most)] {
+		ids = append(ids, string(i.ID))
+	}
+	if more := len(instances) - most; more > 0 {
+		ids = append(ids, fmt.Sprintf("%d more", more))
+	}
+	return strings.Join(ids, ", ")
+}
+
+// nodeOfVolume returns the node that has the volume. CONFLICT: several nodes do.
+func nodeOfVolume(v View, name string, nodeID *string) (*model.Node, error) {
+	uid, err := core.ResolveNodeUID(v, nodeID)
+	if err != nil {
+		return nil, err
+	}
+	var found []*model.Node
+	for n := range NodesWithVolumes(v) {
+		if slices.Contains(knownVolumes(n), name) && (uid == "" || uid == n.UID) {
+			found = append(found, n)
+		}
+	}
+	switch len(found) {
+	case 0:
+		return nil, NotFound(name)
+	case 1:
+		return found[0], nil
+	}
+	return nil, model.Errorf(model.Conflict,
+		"nodes %s and %s both have a volume %s: choose one with nodeId", found[0].ID, found[1].ID, name)
+}
+
+// unseenHome replaces the id of a volume's node that is outside of the caller's scope.
+const unseenHome model.NodeID = "(another)"
+
+// HomeNodes returns for each volume of an instance the nodes that have the volume or another instance that uses it.
+// Nodes outside of the caller's scope are included without their ids, because the name of a volume is unique in the
+// cluster.
+func HomeNodes(v View, i *model.Instance) map[string][]*model.Node {
+	homes, seen := map[string][]*model.Node{}, v.Scope
+	v.Scope = state.Scope{}
+	for _, m := range i.Volumes {
+		if m.Name == "" {
+			continue
+		}
+		for n := range NodesWithVolumes(v) {
+			others := func(user *model.Instance) bool { return user.ID != i.ID && !IsAbandoned(v, user) }
+			has := IsOnNode(v, n, m.Name) || DirectoryStatus(v, n, m.Name) != model.VolumePresent ||
+				core.Count(state.Where(UsersOf(v, n.UID, m.Name), others)) > 0
+			if has && !isSuperseded(v, n, m.Name) {
+				if !seen.SeesNode(n) {
+					n = &model.Node{UID: n.UID, ID: unseenHome, Status: n.Status}
+				}
+				homes[m.Name] = append(homes[m.Name], n)
+			}
+		}
+	}
+	return homes
+}
+
+// IsAbandoned reports whether an instance is a replica that a recovery has given up.
+func IsAbandoned(v View, i *model.Instance) bool {
+	s := core.ReplicaIn(v, i)
+	return s != nil && s.Replica.Abandoned
+}
+
+// MountsOf returns the volumes, host directories and disk limit that an instance requires of its node.
+func MountsOf(i *model.Instance) scheduler.Mounts {
+	m := scheduler.Mounts{DiskLimited: i.DiskLimitMB > 0}
+	for _, mount := range i.Volumes {
+		if mount.Name != "" {
+			m.Volumes = append(m.Volumes, mount.Name)
+		} else {
+			m.HostPaths = append(m.HostPaths, mount.HostPath)
+		}
+	}
+	return m
+}
+
+// reportedVolumes updates a node's volumes from a report and returns whether they changed. Volumes that are gone no
+// longer need to be removed.
+func reportedVolumes(n *model.Node, names []string) (*model.Node, bool) {
+	volumes := core.Sorted(names)
+	if slices.Equal(volumes, n.Volumes) {
+		return n, false
+	}
+	after := n.Clone()
+	after.Volumes = volumes
+	after.RemovingVolumes = slices.DeleteFunc(after.RemovingVolumes,
+		func(name string) bool { return !slices.Contains(volumes, name) })
+	return after, true
+}
+
+// NotFound returns NOT_FOUND for a volume.
+func NotFound(name string) error {
+	return model.Errorf(model.NotFound, "there is no volume %q: see the list of volumes", name)
+}

@@ -1,0 +1,215 @@
+package volumes
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/core"
+	"github.com/muster-cloud/muster/registry/internal/state"
+)
+
+// warn adds a warning. Without its own way, its code acknowledges it.
+func (c *Review) warn(w model.Warning) {
+	if w.Acknowledge == "" {
+		w.Acknowledge = "deploy with --acknowledge " + w.Code
+	}
+	c.Warnings = append(c.Warnings, w)
+}
+
+// WarningsExcept returns the warnings that have none of the codes.
+func (c *Review) WarningsExcept(codes []string) []model.Warning {
+	return slices.DeleteFunc(c.Warnings, func(w model.Warning) bool { return slices.Contains(codes, w.Code) })
+}
+
+func sharedAdvice(m model.VolumeMount) string {
+	mode := "shared"
+	if m.ReadOnly {
+		mode = "ro,shared"
+	}
+	return fmt.Sprintf("mount it as --volume %s:%s:%s", m.Name, m.Path, mode)
+}
+
+func (c *Review) separateAdvice(m replicaMount) string {
+	return fmt.Sprintf("give the app its own volume with muster deploy %s --volume %s:%s",
+		core.AppPath(c.app), model.ImageVolume(strings.ReplaceAll(core.AppPath(c.app), "/", "."), m.Path), m.Path)
+}
+
+// describe names the source of a mount.
+func (m replicaMount) describe() string {
+	if m.Name == "" {
+		return "the host directory " + m.HostPath
+	}
+	return "the volume " + m.Name
+}
+
+// warnOfReplicas warns that all replicas write to one volume.
+func (c *Review) warnOfReplicas(m replicaMount) {
+	c.warn(model.Warning{
+		Code: model.WarnVolumeShared,
+		Message: fmt.Sprintf("%d replicas of %s write to the same files in the volume %s, which destroys a database",
+			c.app.Replicas, core.AppPath(c.app), m.Name),
+		Avoid:       "run muster app scale " + core.AppPath(c.app) + " 1",
+		Acknowledge: sharedAdvice(m.VolumeMount),
+	})
+}
+
+// warnOfOthers warns an app that is a second writer of a volume, or that gets the data of another app.
+func (c *Review) warnOfOthers(m replicaMount, writers []string) {
+	self, isNew := core.AppPath(c.app), c.isNewAccess(m)
+	if len(writers) == 0 && (!isNew || c.v.VolumeRecord(m.Name) == nil) {
+		return
+	}
+	owner := OwnerOf(c.v, m.Name)
+	sameProject := path.Dir(owner) == path.Dir(self)
+	w := model.Warning{Code: model.WarnVolumeShared, Avoid: c.separateAdvice(m)}
+	switch {
+	case len(writers) > 0 && !m.ReadOnly && (isNew || owner != self):
+		w.Message = fmt.Sprintf("%s writes to the same files in the volume %s as %s, which destroys a database",
+			self, m.Name, strings.Join(writers, " and "))
+	case isNew && owner != "" && owner != self && !(m.ReadOnly && sameProject):
+		w.Message = fmt.Sprintf("%s gets the data of %s in the volume %s", self, owner, m.Name)
+	default:
+		return
+	}
+	w.Acknowledge = sharedAdvice(m.VolumeMount)
+	c.warn(w)
+}
+
+// mountAt returns the innermost mount of the first replica that has a path.
+func mountAt(mounts []replicaMount, p string) (found replicaMount, ok bool) {
+	for _, m := range mounts {
+		if m.number <= 1 && model.Within(p, m.Path) && len(m.Path) > len(found.Path) {
+			found, ok = m, true
+		}
+	}
+	return found, ok
+}
+
+// warnOfLeaving warns that a path loses its data.
+func (c *Review) warnOfLeaving(old replicaMount) {
+	now := "on the disk of the replica, which is deleted with it"
+	if m, ok := mountAt(c.after, old.Path); ok && c.exists(m) {
+		now = "in " + m.describe()
+	} else if ok {
+		now = "in the new, empty volume " + m.Name
+	}
+	fate := "is left behind with its data"
+	if k := slices.IndexFunc(c.after, old.hasSourceOf); k >= 0 {
+		fate = "moves to " + c.after[k].Path
+	}
+	avoid := fmt.Sprintf("run muster deploy %s with --volume %s:%s", core.AppPath(c.app), old.source(), old.Path)
+	if old.number > 0 && c.app.Replicas > 1 {
+		fate += ", like those of the other replicas"
+		avoid = "stay on the former release, or return to it with muster app rollback " + core.AppPath(c.app)
+	}
+	c.warn(model.Warning{
+		Code:    model.WarnVolumeLeftBehind,
+		Message: fmt.Sprintf("%s %s; %s is then %s", old.describe(), fate, old.Path, now),
+		Avoid:   avoid,
+	})
+}
+
+// warnOfHiding warns of a new mount inside of a mount that stays.
+func (c *Review) warnOfHiding(m replicaMount) {
+	if m.number > 1 {
+		return
+	}
+	below, ok := mountAt(c.before, m.Path)
+	if !ok || below.Path == m.Path || !slices.ContainsFunc(c.after, below.isSame) || !c.exists(below) {
+		return
+	}
+	c.warn(model.Warning{
+		Code:    model.WarnVolumeHidden,
+		Message: fmt.Sprintf("%s hides the files that %s has in %s", m.describe(), below.describe(), m.Path),
+		Avoid: fmt.Sprintf("mount it outside of %s, and copy the files to it first; muster app rollback %s shows "+
+			"them again", below.Path, core.AppPath(c.app)),
+	})
+}
+
+// warnOfPredecessor warns a new app that starts with an empty volume, while a removed app of its name has left others.
+func (c *Review) warnOfPredecessor() {
+	k := slices.IndexFunc(c.Volumes, func(o model.PlannedVolume) bool { return o.Use == model.UseNew })
+	if k < 0 {
+		return
+	}
+	var left []string
+	for o := range c.v.VolumeRecords() {
+		mounted := slices.ContainsFunc(c.after, func(m replicaMount) bool { return m.Name == o.Name })
+		if o.Owner == core.AppPath(c.app) && o.Home != "" && !mounted {
+			left = append(left, o.Name)
+		}
+	}
+	if fresh := c.Volumes[k]; len(left) > 0 {
+		c.warn(model.Warning{
+			Code: model.WarnVolumeLeftBehind,
+			Message: fmt.Sprintf("%s is in the new, empty volume %s; the data of an earlier app %s stays in %s",
+				fresh.Path, fresh.Volume, core.AppPath(c.app), strings.Join(left, ", ")),
+			Avoid: fmt.Sprintf("run muster deploy %s with --volume %s:PATH", core.AppPath(c.app), left[0]),
+		})
+	}
+}
+
+// warnOfMigration warns of a beforeDeploy that will run without the separate volumes of the replicas.
+func (c *Review) warnOfMigration() {
+	own := OwnMounts(c.app, c.release, 1)
+	if len(own) == 0 || len(c.release.BeforeDeploy) == 0 || c.release.Prepared || MigratesOwnVolumes(c.app) {
+		return
+	}
+	avoid := "let each replica migrate its own volume when it starts"
+	if c.app.Replicas <= 1 {
+		flags := core.JoinFunc(own, " ", func(m model.VolumeMount) string {
+			return "--volume " + m.Name + ":" + m.Path
+		})
+		avoid = "run muster deploy " + core.AppPath(c.app) + " with " + flags + ", which keeps the data"
+	}
+	c.warn(model.Warning{
+		Code: model.WarnVolumeNotMigrated,
+		Message: fmt.Sprintf("--before-deploy runs without the volume that each replica has at %s, so what it writes "+
+			"there is discarded", strings.Join(c.release.OwnVolumes(), " and ")),
+		Avoid: avoid,
+	})
+}
+
+// warnOfTmp warns an app whose rollouts interrupt it only because its image declares /tmp as a VOLUME.
+func (c *Review) warnOfTmp() {
+	without := c.release.Clone()
+	without.TemporaryVolumes = []string{"/tmp"}
+	chosen := c.release.Settings.TemporaryVolumes != nil
+	if chosen || !c.release.KeepsData() || without.KeepsData() || without.Exclusive {
+		return
+	}
+	c.warn(model.Warning{
+		Code:        model.WarnVolumeAtTmp,
+		Message:     "the image keeps /tmp in a volume, so each replica stops before its replacement starts",
+		Avoid:       "run muster deploy " + core.AppPath(c.app) + " --temporary-volume /tmp",
+		Acknowledge: "deploy with --temporary-volume none",
+	})
+}
+
+// InstanceWarnings warns of each volume of an app to which an instance outside of apps can write. A key that is limited
+// to some nodes gets none.
+func (r *Registry) InstanceWarnings(scope state.Scope, i *model.Instance) (warnings []model.Warning) {
+	v := r.ViewOf(scope)
+	if !v.Scope.All() || i.Status == model.Terminated || core.ReplicaIn(v, i) != nil {
+		return nil
+	}
+	for _, m := range i.Volumes {
+		if m.Name == "" || m.ReadOnly || m.Shared {
+			continue
+		}
+		if apps := appPaths(appMountsOf(v, m.Name, "")); len(apps) > 0 {
+			warnings = append(warnings, model.Warning{
+				Code: model.WarnVolumeShared,
+				Message: fmt.Sprintf("%s can write to the data of %s in the volume %s",
+					i.ID, strings.Join(apps, " and "), m.Name),
+				Avoid: fmt.Sprintf("run muster instance terminate %s, and mount it as --volume %s:%s:ro",
+					i.ID, m.Name, m.Path),
+				Acknowledge: sharedAdvice(m),
+			})
+		}
+	}
+	return warnings
+}

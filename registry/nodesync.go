@@ -1,0 +1,33 @@
+package registry
+
+import (
+	"context"
+
+	"github.com/muster-cloud/muster/model"
+	"github.com/muster-cloud/muster/registry/internal/nodesync"
+)
+
+// This file forwards to package nodesync, which documents details and errors.
+
+// Registered is [nodesync.Registered].
+type Registered = nodesync.Registered
+
+// Assignments returns everything that a node should run.
+func (r *Registry) Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
+	return r.nodesync.Assignments(ctx, uid, incarnation)
+}
+
+// RegisterNode registers a new or returning node with its inventory in one commit.
+func (r *Registry) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*Registered, error) {
+	return r.nodesync.RegisterNode(ctx, in)
+}
+
+// ReportInstances applies the inventory of a node.
+func (r *Registry) ReportInstances(ctx context.Context, in model.ReportInstancesInput) ([]string, int64, error) {
+	return r.nodesync.ReportInstances(ctx, in)
+}
+
+// ReportCheck forwards the result of a service's own TTL check to its agent.
+func (r *Registry) ReportCheck(ctx context.Context, in model.ReportCheckInput) (*model.Service, error) {
+	return r.nodesync.ReportCheck(ctx, in)
+}

@@ -115,6 +115,8 @@ models:
     model: github.com/muster-cloud/muster/model.CheckResult
   RestartPolicyInput:
     model: github.com/muster-cloud/muster/model.RestartPolicy
+  RuntimeInput:
+    model: github.com/muster-cloud/muster/model.Runtime
   RegistrationSpecInput:
     model: github.com/muster-cloud/muster/model.RegistrationSpec
   Service:

@@ -54,7 +54,7 @@ type Options struct {
 	Labels        model.Map      // default none
 	Version       string         // of the agent; default empty
 	BootID        string         // of the host's present boot; default from /proc
-	Grace         time.Duration  // time for an instance to stop before it is killed; default 10 s
+	Grace         time.Duration  // time for an instance or service to stop before it is killed; default 10 s
 	Parallel      int            // maximum number of launches, stops and removals at a time; default 4
 	Interval      time.Duration  // between heartbeats until the registry sets another; default 10 s
 	Ready         func(net.Addr) // called with the address once nudges are accepted, and after changes; default none

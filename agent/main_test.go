@@ -29,6 +29,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // world is a host with a registry above it; agents come and go.
 type world struct {
+	grace time.Duration // of the agent
 	t     *testing.T
 	dir   string
 	host  *drivertest.Host
@@ -109,6 +110,7 @@ func (w *world) start() *running {
 		registry = w.cloud
 	}
 	o := agent.Options{
+		Grace:  w.grace,
 		Driver: machines, Registry: registry, Credentials: w.credentials, Images: w.images, Router: w.router, Deploy: w.deploy, StateDir: w.dir, ID: "node-a", BootID: w.boot, CPUs: 4, MemoryMB: 4096,
 		Listener: onceClosed(quiet{make(chan struct{})}), Logger: slog.New(slog.NewTextHandler(&w.log, nil)),
 	}

@@ -152,6 +152,7 @@ func (a *Agent) choose(machines []driver.Status, wasBusy map[string]step) (due m
 			continue
 		}
 		s := step{verb: v, machine: machine, graceful: p.stopsFirst(machine)}
+		s.grace = p.stopGrace(a.o.Grace)
 		if v == launch || v == relaunch {
 			s.wanted, s.subnet, s.epoch = p.wanted, a.state.desired.Subnet, a.state.desired.Epoch
 		}
@@ -242,14 +243,14 @@ func (a *Agent) do(ctx, working context.Context, s step) error {
 	switch s.verb {
 	case stop:
 		// This stops waiting when the agent ends. The instance has received the signal, and the next agent continues.
-		_, err := a.o.Driver.Stop(ctx, s.machine, a.o.Grace)
+		_, err := a.o.Driver.Stop(ctx, s.machine, s.grace)
 		if errors.Is(err, driver.ErrNotFound) {
 			return nil
 		}
 		return err
 	case remove:
 		if s.graceful {
-			if _, err := a.o.Driver.Stop(ctx, s.machine, a.o.Grace); err != nil && ctx.Err() != nil {
+			if _, err := a.o.Driver.Stop(ctx, s.machine, s.grace); err != nil && ctx.Err() != nil {
 				return err // after other errors, Remove kills it
 			}
 		}

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"maps"
 
@@ -15,6 +16,7 @@ import (
 func (a *Agent) deployment() deploy.Options {
 	o := a.o.Deploy
 	o.Driver, o.Logger, o.Changed = a.o.Driver, a.o.Logger, a.reportDue.raise
+	o.StopGrace = cmp.Or(o.StopGrace, a.o.Grace)
 	if o.Uploads == nil {
 		o.Uploads, _ = a.o.Registry.(artifact.Uploads)
 	}

@@ -29,12 +29,17 @@ func (h *halting) List(ctx context.Context) ([]driver.Status, error) {
 
 // service has an instance have a service.
 func (c *cloud) service(id model.InstanceID, desired model.DesiredStatus) {
+	c.serviceWith(id, desired, model.Runtime{})
+}
+
+func (c *cloud) serviceWith(id model.InstanceID, desired model.DesiredStatus, runtime model.Runtime) {
 	c.with(func() {
 		c.revision++
 		w := c.instances[id]
 		w.since = c.revision
 		w.Services = []*model.ServiceAssignment{{
 			ID: "svc-1", Generation: 1, Name: "web", Desired: desired, Command: []string{"stubborn"}, Restart: model.RestartPolicy{}.WithDefaults(),
+			Runtime: runtime,
 		}}
 	})
 }

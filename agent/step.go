@@ -37,12 +37,25 @@ type step struct {
 	subnet   string            // launch: the subnet of the instance's address
 	epoch    string            // launch: the epoch of the assignment
 	graceful bool              // remove: stop the machine first
+	grace    time.Duration     // stop, remove: the time until the machine is killed
 }
 
 // place has everything that shares a disk: the assignment of an instance, and its machines by rising generation.
 type place struct {
 	wanted   *model.Assignment // nil: the assignments do not contain it
 	machines []driver.Status
+}
+
+// stopGrace returns the time that the instance gets to stop, which covers that of each of its services.
+func (p *place) stopGrace(fallback time.Duration) time.Duration {
+	if p.wanted == nil {
+		return fallback
+	}
+	grace := p.wanted.Runtime.StopGraceOr(fallback)
+	for _, s := range p.wanted.Services {
+		grace = max(grace, s.Runtime.StopGraceOr(fallback))
+	}
+	return grace
 }
 
 // diskOf returns the name of a machine without its generation. It names the disk that all generations share.

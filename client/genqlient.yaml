@@ -122,6 +122,10 @@ bindings:
     type: github.com/muster-cloud/muster/model.RestartPolicy
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalRestartPolicy
     unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalRestartPolicy
+  Runtime:
+    type: github.com/muster-cloud/muster/model.Runtime
+    marshaler: github.com/muster-cloud/muster/client/operations.MarshalRuntime
+    unmarshaler: github.com/muster-cloud/muster/client/operations.UnmarshalRuntime
   RegistrationSpec:
     type: github.com/muster-cloud/muster/model.RegistrationSpec
     marshaler: github.com/muster-cloud/muster/client/operations.MarshalRegistrationSpec

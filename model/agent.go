@@ -122,6 +122,8 @@ type Assignment struct {
 	Capabilities []string
 	// Lease limits the time that the instance runs, counted from the request for these assignments; 0: no limit.
 	Lease time.Duration
+	// Runtime is that of the service for which the instance was launched.
+	Runtime Runtime
 }
 
 // MaxMachineUsages is the maximum number of machines in a UsageInput.

@@ -48,6 +48,8 @@ type AppSettings struct {
 	OnePerNode *bool `json:"onePerNode,omitzero"`
 	// TemporaryVolumes lists the VOLUME paths of the image that get no volume. The default of new apps is /tmp.
 	TemporaryVolumes []string `json:"temporaryVolumes,omitzero"`
+	// Runtime has all further settings. Its fields are merged and reset one by one.
+	Runtime Runtime `json:"runtime,omitzero"`
 }
 
 // RolloutSettings are the fields of Rollout; nil: the default. They are not part of a release.
@@ -79,9 +81,11 @@ type DeployAppInput struct {
 
 // AppSettingNames returns the names that DeployAppInput.Reset accepts.
 func AppSettingNames() (names []string) {
-	for _, settings := range []any{AppSettings{}, RolloutSettings{}, BackupSettings{}} {
+	for _, settings := range []any{AppSettings{}, RolloutSettings{}, BackupSettings{}, Runtime{}} {
 		for f := range reflect.TypeOf(settings).Fields() {
-			names = append(names, settingName(f))
+			if f.Type.Kind() != reflect.Struct {
+				names = append(names, settingName(f))
+			}
 		}
 	}
 	return names
@@ -121,6 +125,7 @@ func (in *DeployAppInput) Validate() error {
 		CheckReplicas(valueOr(in.Replicas, 1)),
 		in.RolloutSettings.validate(),
 		in.BackupSettings.validate(),
+		in.Runtime.validate(),
 		checkEnv(in.Env),
 		checkTemporaryVolumes(in.TemporaryVolumes),
 		checkWarningCodes("acknowledge", in.Acknowledge),
@@ -167,7 +172,7 @@ func (s RolloutSettings) validate() error {
 // For returns the settings with the defaults for a release. Replicas that keep data are stopped first by default, and
 // always if each has separate volumes or the app is exclusive.
 func (s RolloutSettings) For(r *Release) Rollout {
-	out := Rollout{Surge: 1, Deadline: valueOr(s.Deadline, DefaultDeadline+r.stableFor())}
+	out := Rollout{Surge: 1, Deadline: valueOr(s.Deadline, DefaultDeadline+r.ownWaits())}
 	if r.KeepsData() || r.Exclusive {
 		out.Surge = 0
 	}
@@ -180,8 +185,10 @@ func (s RolloutSettings) For(r *Release) Rollout {
 	return out
 }
 
-// stableFor returns the part of StableFor that the default deadline does not allow for.
-func (r *Release) stableFor() time.Duration { return r.Spec.StableFor.Truncate(time.Minute) }
+// ownWaits returns the parts of StableFor and StopGrace that the default deadline does not allow for.
+func (r *Release) ownWaits() time.Duration {
+	return (r.Spec.StableFor + r.Spec.Runtime.StopGraceOr(0)).Truncate(time.Minute)
+}
 
 // Check refuses settings with which a release cannot be rolled out.
 func (s RolloutSettings) Check(r *Release) error {
@@ -223,13 +230,19 @@ func (in *DeployAppInput) Onto(s AppSettings, rollout RolloutSettings, env Map) 
 
 // overlay clears the named fields of base, and then copies the fields of over that are not nil.
 func overlay[T any](base, over T, reset []string) T {
-	to, from := reflect.ValueOf(&base).Elem(), reflect.ValueOf(over)
-	for i := range to.NumField() {
-		if !from.Field(i).IsNil() || slices.Contains(reset, settingName(to.Type().Field(i))) {
-			to.Field(i).Set(from.Field(i))
+	overlayFields(reflect.ValueOf(&base).Elem(), reflect.ValueOf(over), reset)
+	return base
+}
+
+func overlayFields(to, from reflect.Value, reset []string) {
+	for field, value := range from.Fields() {
+		switch {
+		case value.Kind() == reflect.Struct:
+			overlayFields(to.FieldByIndex(field.Index), value, reset)
+		case !value.IsNil() || slices.Contains(reset, settingName(field)):
+			to.FieldByIndex(field.Index).Set(value)
 		}
 	}
-	return base
 }
 
 func valueOr[T any](p *T, fallback T) T {

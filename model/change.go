@@ -63,6 +63,8 @@ type Change struct {
 
 	VolumeRecord *VolumeRecord `gorm:"-" json:"-"`
 	VolumeJob    *VolumeJob    `gorm:"-" json:"-"`
+	// Stored is the object of any other kind.
+	Stored *Object `gorm:"-" json:"-"`
 }
 
 // Internal reports whether the change is only for servers of the cluster.
@@ -89,6 +91,9 @@ func (c *Change) Cursor() Cursor {
 
 // Encode sets Object from the decoded object.
 func (c *Change) Encode() error {
+	if c.Stored != nil {
+		c.Object = c.Stored.Body
+	}
 	object := c.object(false)
 	if object == nil {
 		return nil
@@ -105,6 +110,9 @@ func (c *Change) Encode() error {
 func (c *Change) Decode() error {
 	object := c.object(true)
 	if object == nil {
+		if c.Object != "" {
+			c.Stored = &Object{ID: c.ObjectID, Kind: c.Kind, Revision: c.Revision, Body: c.Object}
+		}
 		return nil
 	}
 	if err := json.Unmarshal([]byte(c.Object), object); err != nil {
@@ -114,7 +122,7 @@ func (c *Change) Decode() error {
 }
 
 // object returns the decoded object, which is in the field for the kind of the change. With renew, it first sets that
-// field to a new, empty object. It returns nil for an unknown kind.
+// field to a new, empty object. It returns nil for a kind without a field.
 func (c *Change) object(renew bool) any {
 	switch c.Kind {
 	case KindNode:
@@ -315,6 +323,8 @@ type Batch struct {
 	DeletedVolumeRecords []string // by name
 	VolumeJobs           []*VolumeJob
 	DeletedVolumeJobs    []string
+	Objects              []*Object
+	DeletedObjects       []string
 }
 
 // State is the content of a store without the change log, which is loaded into memory at the start. Nodes include
@@ -344,6 +354,7 @@ type State struct {
 
 	VolumeRecords []*VolumeRecord
 	VolumeJobs    []*VolumeJob
+	Objects       []*Object
 }
 
 // FormerEpoch is a history of the change log that ended when its database was restored from a backup. Changes after

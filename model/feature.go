@@ -2,11 +2,12 @@ package model
 
 import (
 	"runtime"
+	"slices"
 	"strings"
 )
 
 // The features that agents advertise in Node.Features. An agent ignores settings that it does not know, so a service
-// that needs a feature is placed only on nodes that have it.
+// that needs a feature is placed only on nodes that have it. The tags of Runtime name further features.
 const (
 	FeatureLeases         = "leases"           // stops an instance whose lease expires
 	FeatureOCIImages      = "oci-images"       // also capabilities, stop signals, HEALTHCHECK and exec's tools
@@ -26,11 +27,13 @@ const MaxFeatures = 256
 
 // Features lists the features of the agents of this version, sorted.
 func Features() []string {
-	return []string{
-		architectureFeature + runtime.GOARCH,
+	features := append(runtimeFeatures(),
+		architectureFeature+runtime.GOARCH,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
 		FeatureUploads, FeatureVolumeTasks,
-	}
+	)
+	slices.Sort(features)
+	return features
 }
 
 // architectureFeature is the prefix of the feature that names the architecture of a node, as in arch-arm64.

@@ -1,7 +1,10 @@
 package model
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -74,6 +77,7 @@ func (s AppSettings) service(name string) DeployServiceInput {
 		Checks: s.Checks, SkipImageCheck: valueOr(s.SkipImageCheck, false), Restart: &restart,
 		RegisterWhenStable: slices.Clone(s.RegisterWhenStable), StableFor: valueOr(s.StableFor, DefaultStableFor),
 		RequireReachable: valueOr(s.RequireReachable, false), DrainFor: new(valueOr(s.DrainFor, DefaultDrainFor)),
+		Runtime: s.Runtime.withoutEmpty(),
 	}
 }
 
@@ -116,6 +120,22 @@ func (in DeployServiceInput) withDefaults() DeployServiceInput {
 		in.Checks[i] = in.Checks[i].WithDefaults()
 	}
 	return in
+}
+
+// SameReplicas reports whether two releases run equal replicas, so that one needs no rollout after the other. Every
+// field counts, except for those that replicaFields clears.
+func (r *Release) SameReplicas(other *Release) bool {
+	return bytes.Equal(r.replicaFields(), other.replicaFields()) && maps.Equal(r.Env, other.Env)
+}
+
+// replicaFields returns a release as JSON, without its identity and its status.
+func (r *Release) replicaFields() []byte {
+	c := *r
+	c.ID, c.AppID, c.Number, c.RestartOf = "", "", 0, 0
+	c.Prepared, c.Status, c.StatusReason = false, "", ""
+	c.Actor, c.CreatedAt, c.Revision = "", time.Time{}, 0
+	text, _ := json.Marshal(c) // cannot fail for settings
+	return text
 }
 
 // Replica returns the service of a replica. Number 0 runs BeforeDeploy once, without the image's entrypoint.

@@ -76,7 +76,8 @@ type Service struct {
 	// FixedPort reports that the node port was requested by number. Other node ports rest after the service is removed.
 	FixedPort bool `gorm:"column:fixed_port" json:"fixedPort,omitempty"`
 	// StopSignal is the signal that asks the process to end; empty: SIGTERM.
-	StopSignal string `gorm:"column:stop_signal" json:"stopSignal,omitempty"`
+	StopSignal string  `gorm:"column:stop_signal" json:"stopSignal,omitempty"`
+	Runtime    Runtime `gorm:"column:runtime;serializer:json" json:"runtime,omitzero"`
 	// Replica is the place of the service in an app; nil for a service that was deployed directly. It is shared between
 	// clones: replace it instead of changing it.
 	Replica *Replica `gorm:"column:replica;serializer:json" json:"replica,omitempty"`
@@ -245,6 +246,7 @@ type ServiceAssignment struct {
 	Restart   RestartPolicy
 	// StopSignal is the signal that asks the process to end; empty: SIGTERM.
 	StopSignal string
+	Runtime    Runtime
 	// Drain is how long the process continues to run before the requested stop, restart or removal.
 	Drain time.Duration
 	// MissingEnv lists the environment variables whose values the registry has lost. Only the running process has them.

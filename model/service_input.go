@@ -57,6 +57,7 @@ type DeployServiceInput struct {
 	Entrypoint         []string           `json:"entrypoint,omitempty"` // see ImageConfig.Run
 	StopSignal         string             `json:"stopSignal,omitempty"`
 	SkipImageCheck     bool               `json:"skipImageCheck,omitempty"` // ignore the health check of the image
+	Runtime            Runtime            `json:"runtime,omitzero"`
 }
 
 // Validate refuses invalid settings. It accepts an input without command, port or check if its image may have them;
@@ -102,6 +103,7 @@ func (in *DeployServiceInput) validate() error {
 	return first(
 		checkWords("command", in.Command),
 		checkSignalIfAny("stopSignal", in.StopSignal),
+		in.Runtime.validate(),
 		checkEnv(in.Env),
 		exposure{in.Name, in.Port, in.Publish, in.Checks, in.RegisterWhenStable, in.StableFor}.validate(),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
@@ -122,7 +124,7 @@ func (in *DeployServiceInput) validatePlace() error {
 	case in.InstanceID != nil && len(in.Capabilities) > 0:
 		return InvalidField("capabilities", "they are for a new instance; omit them to deploy into %s", *in.InstanceID)
 	case in.InstanceID != nil:
-		return CheckID("instanceId", string(*in.InstanceID))
+		return first(CheckID("instanceId", string(*in.InstanceID)), in.Runtime.checkExistingInstance(*in.InstanceID))
 	}
 	launch := in.Launch()
 	return first(

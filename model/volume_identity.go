@@ -27,6 +27,11 @@ type VolumeDirectory struct {
 	ID    string `json:"id"`             // empty: it has none yet
 	Empty bool   `json:"empty"`          // it has neither an id nor files
 	Size  *int64 `json:"size,omitempty"` // disk usage in bytes; nil: not measured yet
+	// Mounted reports that it is a mount point with a file system.
+	Mounted bool `json:"mounted,omitempty"`
+	// Swapped reports that it took the place of a directory to which an instance was writing. Its ID differs from the
+	// volume's, even if it is a copy.
+	Swapped bool `json:"swapped,omitempty"`
 }
 
 // VolumeIdentity is the server's record of a volume on a node whose agent has FeatureVolumeIDs.
@@ -34,9 +39,11 @@ type VolumeIdentity struct {
 	Name string `json:"name"`
 	// ID is the id that the directory must have; empty until the node reports the first one.
 	ID string `json:"id,omitempty"`
-	// Found and Empty are the ID and Empty of the last reported VolumeDirectory.
-	Found string `json:"found,omitempty"`
-	Empty bool   `json:"empty,omitempty"`
+	// Found is the ID of the last reported VolumeDirectory, which Empty, Mounted and Swapped describe too.
+	Found   string `json:"found,omitempty"`
+	Empty   bool   `json:"empty,omitempty"`
+	Mounted bool   `json:"mounted,omitempty"`
+	Swapped bool   `json:"swapped,omitempty"`
 	// Used reports that the volume may have data, so that it must not be created again.
 	Used bool `json:"used,omitempty"`
 	// HadFiles reports that the directory had files before it got an id.
@@ -72,6 +79,8 @@ type AcceptVolumeInput struct {
 	Name string `json:"name"`
 	// NodeID is the id or uid of its node; nil if only one node has a directory of this name.
 	NodeID *string `json:"nodeId,omitzero"`
+	// Empty allows a directory without files.
+	Empty bool `json:"empty,omitzero"`
 }
 
 // Validate refuses invalid input.

@@ -67,6 +67,8 @@ type JobVolume struct {
 	Temporary string `json:"temporary,omitempty"`
 	// VolumeID is the id of the volume to back up or set aside; empty if it has none. Other directories are left alone.
 	VolumeID string `json:"volumeId,omitempty"`
+	// ExpectsBackups fails a scan that finds no backup, because the target may not be mounted.
+	ExpectsBackups bool `json:"expectsBackups,omitempty"`
 }
 
 // VolumeJobKind is the purpose of a job.

@@ -27,11 +27,16 @@ const (
 	WarnVolumeNotMigrated = "VOLUME_NOT_MIGRATED"
 	// WarnVolumeAtTmp: replicas stop before their replacements start, only because /tmp is a volume.
 	WarnVolumeAtTmp = "VOLUME_AT_TMP"
+	// WarnVolumeNotBackedUp: an app without a schedule of backups takes over a volume that was backed up.
+	WarnVolumeNotBackedUp = "VOLUME_NOT_BACKED_UP"
 )
 
 // WarningCodes returns the codes that DeployAppInput.Acknowledge accepts.
 func WarningCodes() []string {
-	return []string{WarnVolumeAtTmp, WarnVolumeHidden, WarnVolumeLeftBehind, WarnVolumeNotMigrated, WarnVolumeShared}
+	return []string{
+		WarnVolumeAtTmp, WarnVolumeHidden, WarnVolumeLeftBehind, WarnVolumeNotBackedUp, WarnVolumeNotMigrated,
+		WarnVolumeShared,
+	}
 }
 
 func checkWarningCodes(field string, codes []string) error {

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"sync/atomic"
+	"testing"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/core"
@@ -33,3 +34,11 @@ func lockHub(r *Registry) { r.Hub.SetFloor(model.Position{}) }
 
 // HideValues replaces the values of variables in a text.
 var HideValues = core.HideValues
+
+// Commit runs a mutation, which must succeed.
+func Commit(t *testing.T, r *Registry, m Mutation) {
+	t.Helper()
+	if err := r.core.MutateAsSystem(t.Context(), m); err != nil {
+		t.Fatal(err)
+	}
+}

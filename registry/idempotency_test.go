@@ -1,6 +1,8 @@
 package registry_test
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"reflect"
 	"strconv"
@@ -131,5 +133,60 @@ func set(t *testing.T, field reflect.Value, text string) {
 	}
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestRequestID_AnEmptyListIsNotAnAbsentOne(t *testing.T) {
+	f := newFarm(t, 4096)
+	f.deployApp(webApp(0))
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[model.DeployAppInput]()) {
+		absent := model.DeployAppInput{Name: "web", RequestID: field.Name}
+		empty := absent
+		switch value := reflect.ValueOf(&empty).Elem().FieldByIndex(field.Index); {
+		case len(field.Index) == 1: // not a setting
+			continue
+		case value.Kind() == reflect.Slice:
+			value.Set(reflect.MakeSlice(field.Type, 0, 0))
+		case value.Kind() == reflect.Map:
+			value.Set(reflect.MakeMap(field.Type))
+		default:
+			continue
+		}
+		f.deployApp(absent)
+		if _, err := f.DeployApp(ctx, empty); model.CodeOf(err) != model.Conflict {
+			t.Errorf("an empty %s is taken for a retry: %v", field.Name, err)
+		}
+	}
+}
+
+// Release e1b7151 has stored the hashes of these texts. A retry after the upgrade gets the earlier result.
+func TestRequestID_HashesOfTheSecondReleaseMatch(t *testing.T) {
+	f := newFarm(t, 4096)
+	first := f.deployApp(webApp(0))
+	for text, retry := range map[string]func() (*registry.Deployment, error){
+		`["muster.RestartAppInput",{"id":"web","requestId":"r"}]`: func() (*registry.Deployment, error) {
+			return f.RestartApp(ctx, model.RestartAppInput{ID: "web", RequestID: "r"})
+		},
+		`["muster.RollbackAppInput",{"id":"web","requestId":"r"}]`: func() (*registry.Deployment, error) {
+			return f.RollbackApp(ctx, model.RollbackAppInput{ID: "web", RequestID: "r"})
+		},
+		`{"AppSettings":{"port":81},"name":"web","requestId":"r"}`: func() (*registry.Deployment, error) {
+			settings := model.AppSettings{Port: new(81), Checks: []model.Check{}}
+			return f.DeployApp(ctx, model.DeployAppInput{Name: "web", AppSettings: settings, RequestID: "r"})
+		},
+	} {
+		registry.Commit(t, f.Registry, func(_ registry.View, w *registry.Writes) error {
+			w.Request(&model.Request{
+				Principal: model.PrincipalOf(ctx).Identity(),
+				RequestID: "r",
+				Hash:      fmt.Sprintf("%x", sha256.Sum256([]byte(text))),
+				ObjectID:  first.Release.ID,
+				At:        time.Now(),
+			})
+			return nil
+		})
+		if d, err := retry(); err != nil || d.Release.ID != first.Release.ID {
+			t.Errorf("%s: %+v, %v", text, d, err)
+		}
 	}
 }

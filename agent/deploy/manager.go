@@ -67,6 +67,8 @@ type Options struct {
 	Checks  int          // maximum number that run at a time; default 64
 	Fetches int          // maximum number of downloads at a time; default 4
 	Logger  *slog.Logger // default: none
+	// StopGrace is the time between the stop signal and the kill, for services that set none. Default: 10 s.
+	StopGrace time.Duration
 }
 
 // Manager runs the services of a node. Its methods are safe for concurrent use.

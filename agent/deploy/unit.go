@@ -194,7 +194,7 @@ func (u *unit) remove(ctx context.Context, w wanted) time.Duration {
 	if u.m.supervisor != nil && !w.service.Announced {
 		if !u.dropped {
 			u.attended, u.dropped = w.ref(), true
-			u.m.supervisor.StopAndDrop(w.ref(), w.stop())
+			u.m.supervisor.StopAndDrop(w.ref(), u.stopOf(w))
 		}
 		if _, kept := u.m.supervisor.Status(w.ref()); kept {
 			return time.Second // or earlier: the supervisor wakes the unit
@@ -261,15 +261,14 @@ func (u *unit) drain(w wanted) time.Duration {
 // end asks the supervisor to stop the process.
 func (u *unit) end(w wanted) {
 	u.attended = w.ref()
-	u.m.supervisor.Halt(w.ref(), w.stop())
+	u.m.supervisor.Halt(w.ref(), u.stopOf(w))
 }
 
-func (w wanted) stop() driver.Stop {
-	return driver.Stop{Signal: w.service.StopSignal, Grace: stopGrace}
+// stopOf returns how the process of a service is stopped.
+func (u *unit) stopOf(w wanted) driver.Stop {
+	grace := w.service.Runtime.StopGraceOr(cmp.Or(u.m.o.StopGrace, 10*time.Second))
+	return driver.Stop{Signal: w.service.StopSignal, Grace: max(grace, time.Millisecond)} // 0 would mean the default
 }
-
-// stopGrace is the time between the stop signal and the kill of a process that has not ended.
-const stopGrace = 10 * time.Second
 
 // keep deploys the service if necessary and keeps its process running.
 func (u *unit) keep(ctx context.Context, w wanted) time.Duration {
@@ -348,7 +347,7 @@ func (u *unit) spec(w wanted) proc.Spec {
 	if s.DeployURL != "" && len(p.Command) == 0 {
 		p.Command = []string{path.Join(driver.ArtifactsDir, string(s.ID), fileName(s.DeployURL))}
 	}
-	return proc.Spec{ProcessSpec: p, Generation: s.Generation, Artifact: u.artifact(), Restart: s.Restart, Stop: w.stop()}
+	return proc.Spec{ProcessSpec: p, Generation: s.Generation, Artifact: u.artifact(), Restart: s.Restart, Stop: u.stopOf(w)}
 }
 
 // tell stores the report. It calls Changed if the report or the status of a check differs from the last one.

@@ -27,7 +27,8 @@ func (v *AcceptVolumeAcceptVolumeAcceptVolumePayload) GetVolume() *Volume { retu
 
 // AcceptVolumeResponse is returned by AcceptVolume on success.
 type AcceptVolumeResponse struct {
-	// Makes the directory that is in the place of a REPLACED volume the volume. Fails with CONFLICT for any other status.
+	// Makes the directory that is in the place of a REPLACED volume the volume. Fails with CONFLICT for any other status,
+	// while an instance runs with the volume, and for an empty directory without `empty`.
 	AcceptVolume *AcceptVolumeAcceptVolumeAcceptVolumePayload `json:"acceptVolume"`
 }
 
@@ -3994,6 +3995,8 @@ type ReleaseSpec struct {
 	Dir string `json:"dir"`
 	// The signal that asks the process to end; empty for SIGTERM.
 	StopSignal string `json:"stopSignal"`
+	// Further settings that the node applies.
+	Runtime model.Runtime `json:"-"`
 	// The port in the instance; 0 for none.
 	Port int `json:"port"`
 	// The port of the node; null for none.
@@ -4057,6 +4060,9 @@ func (v *ReleaseSpec) GetDir() string { return v.Dir }
 // GetStopSignal returns ReleaseSpec.StopSignal, and is useful for accessing the field via an interface.
 func (v *ReleaseSpec) GetStopSignal() string { return v.StopSignal }
 
+// GetRuntime returns ReleaseSpec.Runtime, and is useful for accessing the field via an interface.
+func (v *ReleaseSpec) GetRuntime() model.Runtime { return v.Runtime }
+
 // GetPort returns ReleaseSpec.Port, and is useful for accessing the field via an interface.
 func (v *ReleaseSpec) GetPort() int { return v.Port }
 
@@ -4088,6 +4094,7 @@ func (v *ReleaseSpec) UnmarshalJSON(b []byte) error {
 
 	var firstPass struct {
 		*ReleaseSpec
+		Runtime            json.RawMessage   `json:"runtime"`
 		Checks             []json.RawMessage `json:"checks"`
 		Restart            json.RawMessage   `json:"restart"`
 		RegisterWhenStable []json.RawMessage `json:"registerWhenStable"`
@@ -4100,6 +4107,19 @@ func (v *ReleaseSpec) UnmarshalJSON(b []byte) error {
 	err := json.Unmarshal(b, &firstPass)
 	if err != nil {
 		return err
+	}
+
+	{
+		dst := &v.Runtime
+		src := firstPass.Runtime
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalRuntime(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal ReleaseSpec.Runtime: %w", err)
+			}
+		}
 	}
 
 	{
@@ -4212,6 +4232,8 @@ type __premarshalReleaseSpec struct {
 
 	StopSignal string `json:"stopSignal"`
 
+	Runtime json.RawMessage `json:"runtime"`
+
 	Port int `json:"port"`
 
 	Publish *model.Published `json:"publish"`
@@ -4255,6 +4277,18 @@ func (v *ReleaseSpec) __premarshalJSON() (*__premarshalReleaseSpec, error) {
 	retval.User = v.User
 	retval.Dir = v.Dir
 	retval.StopSignal = v.StopSignal
+	{
+
+		dst := &retval.Runtime
+		src := v.Runtime
+		var err error
+		*dst, err = MarshalRuntime(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal ReleaseSpec.Runtime: %w", err)
+		}
+	}
 	retval.Port = v.Port
 	retval.Publish = v.Publish
 	{
@@ -5516,6 +5550,8 @@ type Service struct {
 	Dir string `json:"dir"`
 	// The signal that asks the process to end; empty for SIGTERM.
 	StopSignal string `json:"stopSignal"`
+	// Further settings that the node applies.
+	Runtime model.Runtime `json:"-"`
 	// The port of the service in the instance; 0 for none.
 	Port int `json:"port"`
 	// The port of the node that is forwarded to the service; null for none.
@@ -5617,6 +5653,9 @@ func (v *Service) GetDir() string { return v.Dir }
 // GetStopSignal returns Service.StopSignal, and is useful for accessing the field via an interface.
 func (v *Service) GetStopSignal() string { return v.StopSignal }
 
+// GetRuntime returns Service.Runtime, and is useful for accessing the field via an interface.
+func (v *Service) GetRuntime() model.Runtime { return v.Runtime }
+
 // GetPort returns Service.Port, and is useful for accessing the field via an interface.
 func (v *Service) GetPort() int { return v.Port }
 
@@ -5711,6 +5750,7 @@ func (v *Service) UnmarshalJSON(b []byte) error {
 
 	var firstPass struct {
 		*Service
+		Runtime            json.RawMessage   `json:"runtime"`
 		Checks             []json.RawMessage `json:"checks"`
 		Restart            json.RawMessage   `json:"restart"`
 		RegisterWhenStable []json.RawMessage `json:"registerWhenStable"`
@@ -5723,6 +5763,19 @@ func (v *Service) UnmarshalJSON(b []byte) error {
 	err := json.Unmarshal(b, &firstPass)
 	if err != nil {
 		return err
+	}
+
+	{
+		dst := &v.Runtime
+		src := firstPass.Runtime
+		if len(src) != 0 && string(src) != "null" {
+			err = UnmarshalRuntime(
+				src, dst)
+			if err != nil {
+				return fmt.Errorf(
+					"unable to unmarshal Service.Runtime: %w", err)
+			}
+		}
 	}
 
 	{
@@ -5831,6 +5884,8 @@ type __premarshalService struct {
 
 	StopSignal string `json:"stopSignal"`
 
+	Runtime json.RawMessage `json:"runtime"`
+
 	Port int `json:"port"`
 
 	Publish *model.Published `json:"publish"`
@@ -5914,6 +5969,18 @@ func (v *Service) __premarshalJSON() (*__premarshalService, error) {
 	retval.User = v.User
 	retval.Dir = v.Dir
 	retval.StopSignal = v.StopSignal
+	{
+
+		dst := &retval.Runtime
+		src := v.Runtime
+		var err error
+		*dst, err = MarshalRuntime(
+			&src)
+		if err != nil {
+			return nil, fmt.Errorf(
+				"unable to marshal Service.Runtime: %w", err)
+		}
+	}
 	retval.Port = v.Port
 	retval.Publish = v.Publish
 	{
@@ -9631,6 +9698,9 @@ fragment Release on Release {
 		user
 		dir
 		stopSignal
+		runtime {
+			... RuntimeFields
+		}
 		port
 		publish {
 			port
@@ -9687,6 +9757,9 @@ fragment Release on Release {
 	temporaryVolumes
 	sharedVolumes
 }
+fragment RuntimeFields on Runtime {
+	stopGrace
+}
 `
 
 func AppReleases(
@@ -9741,6 +9814,9 @@ fragment Service on Service {
 	user
 	dir
 	stopSignal
+	runtime {
+		... RuntimeFields
+	}
 	port
 	publish {
 		port
@@ -9821,6 +9897,9 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 fragment Evidence on Evidence {
 	reason
@@ -10304,6 +10383,9 @@ fragment Release on Release {
 		user
 		dir
 		stopSignal
+		runtime {
+			... RuntimeFields
+		}
 		port
 		publish {
 			port
@@ -10360,6 +10442,9 @@ fragment Release on Release {
 	temporaryVolumes
 	sharedVolumes
 }
+fragment RuntimeFields on Runtime {
+	stopGrace
+}
 `
 
 func DeployApp(
@@ -10415,6 +10500,9 @@ fragment Service on Service {
 	user
 	dir
 	stopSignal
+	runtime {
+		... RuntimeFields
+	}
 	port
 	publish {
 		port
@@ -10495,6 +10583,9 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 fragment Evidence on Evidence {
 	reason
@@ -12657,6 +12748,9 @@ fragment Service on Service {
 	user
 	dir
 	stopSignal
+	runtime {
+		... RuntimeFields
+	}
 	port
 	publish {
 		port
@@ -12743,6 +12837,9 @@ fragment PageInfo on PageInfo {
 	hasPreviousPage
 	startCursor
 	endCursor
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 fragment Evidence on Evidence {
 	reason
@@ -13645,6 +13742,9 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 			}
 			diskLimitMb
 			drain
+			runtime {
+				... RuntimeFields
+			}
 			services {
 				id
 				generation
@@ -13696,6 +13796,9 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 				drain
 				missingEnv
 				stopSignal
+				runtime {
+					... RuntimeFields
+				}
 				record
 			}
 		}
@@ -13708,6 +13811,9 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 			superseded
 		}
 	}
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 `
 
@@ -14290,6 +14396,9 @@ fragment Service on Service {
 	user
 	dir
 	stopSignal
+	runtime {
+		... RuntimeFields
+	}
 	port
 	publish {
 		port
@@ -14370,6 +14479,9 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 fragment Evidence on Evidence {
 	reason
@@ -14756,6 +14868,9 @@ fragment Service on Service {
 	user
 	dir
 	stopSignal
+	runtime {
+		... RuntimeFields
+	}
 	port
 	publish {
 		port
@@ -14836,6 +14951,9 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 fragment Evidence on Evidence {
 	reason
@@ -14995,6 +15113,9 @@ fragment Service on Service {
 	user
 	dir
 	stopSignal
+	runtime {
+		... RuntimeFields
+	}
 	port
 	publish {
 		port
@@ -15075,6 +15196,9 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 fragment Evidence on Evidence {
 	reason
@@ -15215,6 +15339,9 @@ fragment Release on Release {
 		user
 		dir
 		stopSignal
+		runtime {
+			... RuntimeFields
+		}
 		port
 		publish {
 			port
@@ -15270,6 +15397,9 @@ fragment Release on Release {
 	createdAt
 	temporaryVolumes
 	sharedVolumes
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 `
 
@@ -15415,6 +15545,9 @@ fragment Service on Service {
 	user
 	dir
 	stopSignal
+	runtime {
+		... RuntimeFields
+	}
 	port
 	publish {
 		port
@@ -15495,6 +15628,9 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 fragment Evidence on Evidence {
 	reason
@@ -15975,6 +16111,9 @@ fragment Release on Release {
 		user
 		dir
 		stopSignal
+		runtime {
+			... RuntimeFields
+		}
 		port
 		publish {
 			port
@@ -16030,6 +16169,9 @@ fragment Release on Release {
 	createdAt
 	temporaryVolumes
 	sharedVolumes
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 `
 
@@ -16442,6 +16584,9 @@ fragment Service on Service {
 	user
 	dir
 	stopSignal
+	runtime {
+		... RuntimeFields
+	}
 	port
 	publish {
 		port
@@ -16522,6 +16667,9 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 fragment Evidence on Evidence {
 	reason
@@ -16837,6 +16985,9 @@ fragment Service on Service {
 	user
 	dir
 	stopSignal
+	runtime {
+		... RuntimeFields
+	}
 	port
 	publish {
 		port
@@ -16917,6 +17068,9 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 fragment Evidence on Evidence {
 	reason
@@ -17130,6 +17284,9 @@ fragment Service on Service {
 	user
 	dir
 	stopSignal
+	runtime {
+		... RuntimeFields
+	}
 	port
 	publish {
 		port
@@ -17210,6 +17367,9 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 fragment Evidence on Evidence {
 	reason
@@ -17933,6 +18093,9 @@ fragment Service on Service {
 	user
 	dir
 	stopSignal
+	runtime {
+		... RuntimeFields
+	}
 	port
 	publish {
 		port
@@ -18052,6 +18215,9 @@ fragment Evidence on Evidence {
 	missedBeats
 	clockSkew
 	exitCode
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 `
 
@@ -18490,6 +18656,9 @@ fragment Service on Service {
 	user
 	dir
 	stopSignal
+	runtime {
+		... RuntimeFields
+	}
 	port
 	publish {
 		port
@@ -18570,6 +18739,9 @@ fragment Service on Service {
 	endedAt
 	removedAt
 	revision
+}
+fragment RuntimeFields on Runtime {
+	stopGrace
 }
 fragment Evidence on Evidence {
 	reason

@@ -2,68 +2,70 @@ package operations
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"reflect"
+	"strings"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
 )
 
-// spans are the fields that are a time.Duration in the vocabulary, and text such as
-// "10s" on the wire.
-var spans = map[string]bool{
-	"interval": true, "timeout": true, "pause": true, "initialDelay": true, "startPeriod": true,
-	"backoff": true, "longest": true, "window": true, "stableFor": true, "ttl": true, "drainFor": true, "drain": true,
-	"deadline": true, "lease": true, "every": true, "verifyEvery": true, "backupEvery": true, "backupPause": true,
-	"took": true, "paused": true,
-}
-
-// free are the fields whose keys are anybody's.
-var free = map[string]bool{"env": true, "labels": true, "nodeSelector": true, "annotations": true}
-
-// convert applies f to every span in a JSON document.
-func convert(b []byte, f func(any) (any, error)) ([]byte, error) {
+// convert applies f to each value of a JSON document that is a time.Duration in the Go type t. On the wire, a duration
+// is text such as "10s".
+func convert(b []byte, t reflect.Type, f func(any) (any, error)) ([]byte, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.UseNumber()
 	var tree any
 	if err := d.Decode(&tree); err != nil {
 		return nil, err
 	}
-	if err := walk(tree, f); err != nil {
+	tree, err := convertValue(tree, t, f)
+	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(tree)
 }
 
-func walk(tree any, f func(any) (any, error)) error {
-	switch node := tree.(type) {
-	case []any:
-		for _, element := range node {
-			if err := walk(element, f); err != nil {
-				return err
-			}
-		}
-	case map[string]any:
-		for name, value := range node {
-			switch {
-			case free[name] || value == nil:
-			case spans[name]:
-				converted, err := f(value)
-				if err != nil {
-					return fmt.Errorf("%s: %w", name, err)
-				}
-				node[name] = converted
-			default:
-				if err := walk(value, f); err != nil {
-					return err
-				}
+func convertValue(tree any, t reflect.Type, f func(any) (any, error)) (_ any, err error) {
+	switch {
+	case tree == nil || t == nil:
+		return tree, nil
+	case t.Kind() == reflect.Pointer:
+		return convertValue(tree, t.Elem(), f)
+	case t == reflect.TypeFor[time.Duration]():
+		return f(tree)
+	}
+	if list, ok := tree.([]any); ok && t.Kind() == reflect.Slice {
+		for i := range list {
+			if list[i], err = convertValue(list[i], t.Elem(), f); err != nil {
+				return nil, err
 			}
 		}
 	}
-	return nil
+	if object, ok := tree.(map[string]any); ok && t.Kind() == reflect.Struct {
+		fields := fieldTypes(t)
+		for name, value := range object {
+			if object[name], err = convertValue(value, fields[strings.ToLower(name)], f); err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
+			}
+		}
+	}
+	return tree, nil
 }
 
-// toText writes a span of nanoseconds as text.
+// fieldTypes returns the types of a struct's fields by their JSON names in lower case.
+func fieldTypes(t reflect.Type) map[string]reflect.Type {
+	types := map[string]reflect.Type{}
+	for _, field := range reflect.VisibleFields(t) {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		types[strings.ToLower(cmp.Or(name, field.Name))] = field.Type
+	}
+	return types
+}
+
+// toText writes a number of nanoseconds as text.
 func toText(value any) (any, error) {
 	n, ok := value.(json.Number)
 	if !ok {
@@ -73,7 +75,7 @@ func toText(value any) (any, error) {
 	return time.Duration(nanoseconds).String(), err
 }
 
-// toNanoseconds reads a span from text.
+// toNanoseconds reads a duration from text.
 func toNanoseconds(value any) (any, error) {
 	text, ok := value.(string)
 	if !ok {
@@ -83,18 +85,18 @@ func toNanoseconds(value any) (any, error) {
 	return int64(d), err
 }
 
-// marshal writes what has spans.
+// marshal writes a value with its durations as text.
 func marshal(in any) ([]byte, error) {
 	b, err := json.Marshal(in)
 	if err != nil {
 		return nil, err
 	}
-	return convert(b, toText)
+	return convert(b, reflect.TypeOf(in), toText)
 }
 
-// unmarshal reads what has spans.
+// unmarshal reads a value whose durations are text.
 func unmarshal(b []byte, out any) error {
-	converted, err := convert(b, toNanoseconds)
+	converted, err := convert(b, reflect.TypeOf(out), toNanoseconds)
 	if err != nil {
 		return fmt.Errorf("read an answer: %w", err)
 	}
@@ -115,6 +117,12 @@ func MarshalRestartPolicy(p *model.RestartPolicy) ([]byte, error) { return marsh
 
 // UnmarshalRestartPolicy reads a restart policy.
 func UnmarshalRestartPolicy(b []byte, p *model.RestartPolicy) error { return unmarshal(b, p) }
+
+// MarshalRuntime writes runtime settings as they came.
+func MarshalRuntime(r *model.Runtime) ([]byte, error) { return marshal(r) }
+
+// UnmarshalRuntime reads runtime settings.
+func UnmarshalRuntime(b []byte, r *model.Runtime) error { return unmarshal(b, r) }
 
 // MarshalRegistrationSpec writes an entry of the discovery feed as it came.
 func MarshalRegistrationSpec(r *model.RegistrationSpec) ([]byte, error) { return marshal(r) }
@@ -160,5 +168,5 @@ func MarshalVerification(o *model.Verification) ([]byte, error) { return marshal
 // UnmarshalVerification reads the result of a test restore.
 func UnmarshalVerification(b []byte, o *model.Verification) error { return unmarshal(b, o) }
 
-// Marshal writes any value of package muster with its durations as text, as the API has them.
+// Marshal writes any value of package model with its durations as text, as the API has them.
 func Marshal(value any) ([]byte, error) { return marshal(value) }

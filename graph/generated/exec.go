@@ -183,6 +183,7 @@ type ComplexityRoot struct {
 		Machine      func(childComplexity int) int
 		MemLimitMB   func(childComplexity int) int
 		Name         func(childComplexity int) int
+		Runtime      func(childComplexity int) int
 		Services     func(childComplexity int) int
 		Volumes      func(childComplexity int) int
 	}
@@ -1131,6 +1132,7 @@ type ComplexityRoot struct {
 		RegisterWhenStable func(childComplexity int) int
 		RequireReachable   func(childComplexity int) int
 		Restart            func(childComplexity int) int
+		Runtime            func(childComplexity int) int
 		SHA256             func(childComplexity int) int
 		StableFor          func(childComplexity int) int
 		StopSignal         func(childComplexity int) int
@@ -1277,6 +1279,10 @@ type ComplexityRoot struct {
 		Revision               func(childComplexity int) int
 	}
 
+	Runtime struct {
+		StopGrace func(childComplexity int) int
+	}
+
 	ScaleAppPayload struct {
 		App      func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -1356,6 +1362,7 @@ type ComplexityRoot struct {
 		Restart              func(childComplexity int) int
 		Restarts             func(childComplexity int) int
 		Revision             func(childComplexity int) int
+		Runtime              func(childComplexity int) int
 		SHA256               func(childComplexity int) int
 		StableFor            func(childComplexity int) int
 		StartedAt            func(childComplexity int) int
@@ -1386,6 +1393,7 @@ type ComplexityRoot struct {
 		Publish    func(childComplexity int) int
 		Record     func(childComplexity int) int
 		Restart    func(childComplexity int) int
+		Runtime    func(childComplexity int) int
 		SHA256     func(childComplexity int) int
 		SharedPort func(childComplexity int) int
 		Standby    func(childComplexity int) int
@@ -1762,20 +1770,38 @@ type JoinTokenResolver interface {
 type MutationResolver interface {
 	RegisterNode(ctx context.Context, input model.RegisterNodeInput) (*RegisterNodePayload, error)
 	Heartbeat(ctx context.Context, input model.HeartbeatInput) (*model.Beat, error)
-	ReportInstances(ctx context.Context, input model.ReportInstancesInput) (*ReportInstancesPayload, error)
-	AnswerAgentRequest(ctx context.Context, input model.AgentAnswerInput) (*AnswerAgentRequestPayload, error)
 	CordonNode(ctx context.Context, input CordonNodeInput) (*CordonNodePayload, error)
 	UncordonNode(ctx context.Context, input UncordonNodeInput) (*UncordonNodePayload, error)
 	DrainNode(ctx context.Context, input model.DrainNodeInput) (*DrainNodePayload, error)
 	LabelNode(ctx context.Context, input model.LabelInput) (*LabelNodePayload, error)
-	LabelInstance(ctx context.Context, input model.LabelInput) (*LabelInstancePayload, error)
 	RemoveNode(ctx context.Context, input RemoveNodeInput) (*RemoveNodePayload, error)
 	ForgetNode(ctx context.Context, input ForgetNodeInput) (*ForgetNodePayload, error)
-	ReleaseBrake(ctx context.Context, input ReleaseBrakeInput) (*ReleaseBrakePayload, error)
 	LaunchInstance(ctx context.Context, input model.LaunchInstanceInput) (*LaunchInstancePayload, error)
 	StartInstance(ctx context.Context, input StartInstanceInput) (*StartInstancePayload, error)
 	StopInstance(ctx context.Context, input StopInstanceInput) (*StopInstancePayload, error)
 	RestartInstance(ctx context.Context, input RestartInstanceInput) (*RestartInstancePayload, error)
+	AdoptInstance(ctx context.Context, input AdoptInstanceInput) (*AdoptInstancePayload, error)
+	TerminateInstance(ctx context.Context, input TerminateInstanceInput) (*TerminateInstancePayload, error)
+	LabelInstance(ctx context.Context, input model.LabelInput) (*LabelInstancePayload, error)
+	DeployService(ctx context.Context, input model.DeployServiceInput) (*DeployServicePayload, error)
+	RegisterService(ctx context.Context, input model.RegisterServiceInput) (*RegisterServicePayload, error)
+	StartService(ctx context.Context, input StartServiceInput) (*StartServicePayload, error)
+	StopService(ctx context.Context, input StopServiceInput) (*StopServicePayload, error)
+	RestartService(ctx context.Context, input RestartServiceInput) (*RestartServicePayload, error)
+	RemoveService(ctx context.Context, input RemoveServiceInput) (*RemoveServicePayload, error)
+	ReportCheck(ctx context.Context, input model.ReportCheckInput) (*ReportCheckPayload, error)
+	DeployApp(ctx context.Context, input model.DeployAppInput) (*DeployAppPayload, error)
+	ScaleApp(ctx context.Context, input model.ScaleAppInput) (*ScaleAppPayload, error)
+	RollbackApp(ctx context.Context, input model.RollbackAppInput) (*RollbackAppPayload, error)
+	RestartApp(ctx context.Context, input model.RestartAppInput) (*RestartAppPayload, error)
+	StopApp(ctx context.Context, input StopAppInput) (*StopAppPayload, error)
+	StartApp(ctx context.Context, input StartAppInput) (*StartAppPayload, error)
+	RemoveApp(ctx context.Context, input RemoveAppInput) (*RemoveAppPayload, error)
+	PauseRollout(ctx context.Context, input PauseRolloutInput) (*PauseRolloutPayload, error)
+	ResumeRollout(ctx context.Context, input ResumeRolloutInput) (*ResumeRolloutPayload, error)
+	Register(ctx context.Context, input model.RegisterInput) (*RegisterPayload, error)
+	Deregister(ctx context.Context, input model.DeregisterInput) (*DeregisterPayload, error)
+	VerifyFeed(ctx context.Context, input VerifyFeedInput) (*VerifyFeedPayload, error)
 	RemoveImage(ctx context.Context, input RemoveImageInput) (*RemoveImagePayload, error)
 	PullImage(ctx context.Context, input model.PullImageInput) (*PullImagePayload, error)
 	LoginRegistry(ctx context.Context, input model.RegistryLogin) (*LoginRegistryPayload, error)
@@ -1791,37 +1817,19 @@ type MutationResolver interface {
 	RevealVolumeBackupKey(ctx context.Context, input RevealVolumeBackupKeyInput) (*RevealVolumeBackupKeyPayload, error)
 	AcceptVolume(ctx context.Context, input model.AcceptVolumeInput) (*AcceptVolumePayload, error)
 	RemoveVolume(ctx context.Context, input model.RemoveVolumeInput) (*RemoveVolumePayload, error)
-	DeployService(ctx context.Context, input model.DeployServiceInput) (*DeployServicePayload, error)
-	RegisterService(ctx context.Context, input model.RegisterServiceInput) (*RegisterServicePayload, error)
-	StartService(ctx context.Context, input StartServiceInput) (*StartServicePayload, error)
-	StopService(ctx context.Context, input StopServiceInput) (*StopServicePayload, error)
-	RestartService(ctx context.Context, input RestartServiceInput) (*RestartServicePayload, error)
-	RemoveService(ctx context.Context, input RemoveServiceInput) (*RemoveServicePayload, error)
-	DeployApp(ctx context.Context, input model.DeployAppInput) (*DeployAppPayload, error)
-	ScaleApp(ctx context.Context, input model.ScaleAppInput) (*ScaleAppPayload, error)
-	RollbackApp(ctx context.Context, input model.RollbackAppInput) (*RollbackAppPayload, error)
-	RestartApp(ctx context.Context, input model.RestartAppInput) (*RestartAppPayload, error)
-	StopApp(ctx context.Context, input StopAppInput) (*StopAppPayload, error)
-	StartApp(ctx context.Context, input StartAppInput) (*StartAppPayload, error)
-	RemoveApp(ctx context.Context, input RemoveAppInput) (*RemoveAppPayload, error)
-	PauseRollout(ctx context.Context, input PauseRolloutInput) (*PauseRolloutPayload, error)
-	ResumeRollout(ctx context.Context, input ResumeRolloutInput) (*ResumeRolloutPayload, error)
-	Register(ctx context.Context, input model.RegisterInput) (*RegisterPayload, error)
-	Deregister(ctx context.Context, input model.DeregisterInput) (*DeregisterPayload, error)
-	VerifyFeed(ctx context.Context, input VerifyFeedInput) (*VerifyFeedPayload, error)
-	ReportCheck(ctx context.Context, input model.ReportCheckInput) (*ReportCheckPayload, error)
+	ReleaseBrake(ctx context.Context, input ReleaseBrakeInput) (*ReleaseBrakePayload, error)
+	RemoveServer(ctx context.Context, input RemoveServerInput) (*RemoveServerPayload, error)
 	CreateAccessKey(ctx context.Context, input model.CreateAccessKeyInput) (*CreateAccessKeyPayload, error)
 	RevokeAccessKey(ctx context.Context, input RevokeAccessKeyInput) (*RevokeAccessKeyPayload, error)
 	RotateAccessKey(ctx context.Context, input RotateAccessKeyInput) (*RotateAccessKeyPayload, error)
-	RemoveServer(ctx context.Context, input RemoveServerInput) (*RemoveServerPayload, error)
 	CreateJoinToken(ctx context.Context, input model.CreateJoinTokenInput) (*CreateJoinTokenPayload, error)
 	RevokeJoinToken(ctx context.Context, input RevokeJoinTokenInput) (*RevokeJoinTokenPayload, error)
 	JoinNode(ctx context.Context, input model.JoinNodeInput) (*model.Joined, error)
 	RotateCertificateAuthority(ctx context.Context, input RotateCertificateAuthorityInput) (*RotateCertificateAuthorityPayload, error)
 	RenewCertificate(ctx context.Context, input RenewCertificateInput) (*model.Certificates, error)
 	CreateSignIn(ctx context.Context, input CreateSignInInput) (*CreateSignInPayload, error)
-	AdoptInstance(ctx context.Context, input AdoptInstanceInput) (*AdoptInstancePayload, error)
-	TerminateInstance(ctx context.Context, input TerminateInstanceInput) (*TerminateInstancePayload, error)
+	ReportInstances(ctx context.Context, input model.ReportInstancesInput) (*ReportInstancesPayload, error)
+	AnswerAgentRequest(ctx context.Context, input model.AgentAnswerInput) (*AnswerAgentRequestPayload, error)
 }
 type NodeResolver interface {
 	UnhealthyBecause(ctx context.Context, obj *model.Node) (*model.Evidence, error)
@@ -1842,43 +1850,43 @@ type NodeResolver interface {
 type QueryResolver interface {
 	Node(ctx context.Context, id string) (*model.Node, error)
 	Nodes(ctx context.Context, filter *model.NodeFilter, first *int, after *string) (*model.NodeConnection, error)
+	PlanDrain(ctx context.Context, id string) ([]*model.Move, error)
 	Instance(ctx context.Context, id string) (*model.Instance, error)
 	Instances(ctx context.Context, filter *model.InstanceFilter, first *int, after *string) (*model.InstanceConnection, error)
 	InstanceTypes(ctx context.Context) ([]*model.InstanceTypeInfo, error)
-	ClusterHealth(ctx context.Context) (*model.ClusterHealth, error)
+	Service(ctx context.Context, id string) (*model.Service, error)
+	Services(ctx context.Context, filter *model.ServiceFilter, first *int, after *string) (*model.ServiceConnection, error)
+	Changes(ctx context.Context, since *model.Cursor, objectID *string, first *int) (*model.ChangeConnection, error)
+	App(ctx context.Context, id string) (*model.App, error)
+	Apps(ctx context.Context, filter *model.AppFilter, first *int, after *string) (*model.AppConnection, error)
+	PlanApp(ctx context.Context, input model.DeployAppInput) (*model.AppPlan, error)
+	Registrations(ctx context.Context, cluster *string, protocol *string, service *string, address *string, preferred *bool) (*model.Registrations, error)
 	Image(ctx context.Context, name string) (*model.Image, error)
 	ImageTag(ctx context.Context, name string) (*model.ImageTag, error)
 	StoredLayers(ctx context.Context, digests []string) ([]string, error)
 	RegistryLogins(ctx context.Context) ([]*model.RegistryLogin, error)
 	Images(ctx context.Context, first *int, after *string) (*model.ImageConnection, error)
-	Service(ctx context.Context, id string) (*model.Service, error)
-	Services(ctx context.Context, filter *model.ServiceFilter, first *int, after *string) (*model.ServiceConnection, error)
-	App(ctx context.Context, id string) (*model.App, error)
-	Apps(ctx context.Context, filter *model.AppFilter, first *int, after *string) (*model.AppConnection, error)
-	PlanApp(ctx context.Context, input model.DeployAppInput) (*model.AppPlan, error)
-	Registrations(ctx context.Context, cluster *string, protocol *string, service *string, address *string, preferred *bool) (*model.Registrations, error)
-	PlanDrain(ctx context.Context, id string) ([]*model.Move, error)
 	VolumeRecord(ctx context.Context, name string) (*model.VolumeRecord, error)
 	VolumeRecords(ctx context.Context, first *int, after *string) (*model.VolumeRecordConnection, error)
 	VolumeJob(ctx context.Context, id string) (*model.VolumeJob, error)
 	VolumeJobs(ctx context.Context, first *int, after *string) (*model.VolumeJobConnection, error)
 	Volumes(ctx context.Context, nodeID *string, first *int, after *string) (*model.VolumeConnection, error)
-	Changes(ctx context.Context, since *model.Cursor, objectID *string, first *int) (*model.ChangeConnection, error)
+	ClusterHealth(ctx context.Context) (*model.ClusterHealth, error)
 	ServerInfo(ctx context.Context) (*model.ServerInfo, error)
-	Whoami(ctx context.Context) (*model.AccessKey, error)
-	AccessKeys(ctx context.Context, first *int, after *string) (*model.AccessKeyConnection, error)
-	JoinTokens(ctx context.Context) ([]*model.JoinToken, error)
 	Servers(ctx context.Context) ([]*model.Server, error)
-	CertificateAuthorities(ctx context.Context) ([]*model.CertificateAuthority, error)
-	AuditLog(ctx context.Context, filter *model.AuditFilter, first *int, after *string) (*model.AuditConnection, error)
-	Assignments(ctx context.Context, uid string, incarnation int64) (*model.Assignments, error)
-	Peers(ctx context.Context, uid string, incarnation int64) (*model.Peers, error)
-	PeerChanges(ctx context.Context, uid string, incarnation int64, since string) (*model.PeerChanges, error)
 	Why(ctx context.Context, id *string, lookUpTag *bool) (*model.Why, error)
 	UsageHistory(ctx context.Context, id string, span *time.Duration) (*model.UsageHistory, error)
 	StateAt(ctx context.Context, cursor *model.Cursor, time *time.Time) (*model.PastState, error)
 	Difference(ctx context.Context, from model.Moment, to *model.Moment, first *int, after *string) (*model.DifferenceConnection, error)
 	Timeline(ctx context.Context, filter *model.TimelineFilter, first *int, after *string) (*model.TimelineConnection, error)
+	Whoami(ctx context.Context) (*model.AccessKey, error)
+	AccessKeys(ctx context.Context, first *int, after *string) (*model.AccessKeyConnection, error)
+	JoinTokens(ctx context.Context) ([]*model.JoinToken, error)
+	CertificateAuthorities(ctx context.Context) ([]*model.CertificateAuthority, error)
+	AuditLog(ctx context.Context, filter *model.AuditFilter, first *int, after *string) (*model.AuditConnection, error)
+	Assignments(ctx context.Context, uid string, incarnation int64) (*model.Assignments, error)
+	Peers(ctx context.Context, uid string, incarnation int64) (*model.Peers, error)
+	PeerChanges(ctx context.Context, uid string, incarnation int64, since string) (*model.PeerChanges, error)
 }
 type RegistrationResolver interface {
 	TTL(ctx context.Context, obj *model.Entry) (string, error)
@@ -1922,14 +1930,14 @@ type SubscriptionResolver interface {
 	HealthChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.HealthFilter) (<-chan *model.Event, error)
 	NodeChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.NodeFilter) (<-chan *model.Event, error)
 	InstanceChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.InstanceFilter) (<-chan *model.Event, error)
+	InstanceLogs(ctx context.Context, id string, after *string, tail *int, follow *bool) (<-chan *model.LogPiece, error)
 	ServiceChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.ServiceFilter) (<-chan *model.Event, error)
+	ServiceLogs(ctx context.Context, id string, after *string, tail *int, follow *bool) (<-chan *model.LogPiece, error)
 	AppChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.AppFilter) (<-chan *model.Event, error)
 	RegistrationChanges(ctx context.Context, since *model.Cursor, initial *bool, filter *model.RegistrationFilter) (<-chan *model.Event, error)
-	InstanceLogs(ctx context.Context, id string, after *string, tail *int, follow *bool) (<-chan *model.LogPiece, error)
-	ServiceLogs(ctx context.Context, id string, after *string, tail *int, follow *bool) (<-chan *model.LogPiece, error)
-	AgentRequests(ctx context.Context, uid string, incarnation int64) (<-chan *model.AgentRequest, error)
 	Overview(ctx context.Context, after *model.Cursor, at *time.Time) (<-chan *model.Overview, error)
 	UsageHistory(ctx context.Context, id string, span *time.Duration) (<-chan *model.UsageHistory, error)
+	AgentRequests(ctx context.Context, uid string, incarnation int64) (<-chan *model.AgentRequest, error)
 }
 type VolumeResolver interface {
 	Node(ctx context.Context, obj *model.Volume) (*model.Node, error)
@@ -2543,6 +2551,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Assignment.Name(childComplexity), true
+	case "Assignment.runtime":
+		if e.ComplexityRoot.Assignment.Runtime == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Assignment.Runtime(childComplexity), true
 	case "Assignment.services":
 		if e.ComplexityRoot.Assignment.Services == nil {
 			break
@@ -7085,6 +7099,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ReleaseSpec.Restart(childComplexity), true
+	case "ReleaseSpec.runtime":
+		if e.ComplexityRoot.ReleaseSpec.Runtime == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Runtime(childComplexity), true
 	case "ReleaseSpec.sha256":
 		if e.ComplexityRoot.ReleaseSpec.SHA256 == nil {
 			break
@@ -7542,6 +7562,13 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RotateCertificateAuthorityPayload.Revision(childComplexity), true
 
+	case "Runtime.stopGrace":
+		if e.ComplexityRoot.Runtime.StopGrace == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.StopGrace(childComplexity), true
+
 	case "ScaleAppPayload.app":
 		if e.ComplexityRoot.ScaleAppPayload.App == nil {
 			break
@@ -7930,6 +7957,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Service.Revision(childComplexity), true
+	case "Service.runtime":
+		if e.ComplexityRoot.Service.Runtime == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Service.Runtime(childComplexity), true
 	case "Service.sha256":
 		if e.ComplexityRoot.Service.SHA256 == nil {
 			break
@@ -8093,6 +8126,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ServiceAssignment.Restart(childComplexity), true
+	case "ServiceAssignment.runtime":
+		if e.ComplexityRoot.ServiceAssignment.Runtime == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ServiceAssignment.Runtime(childComplexity), true
 	case "ServiceAssignment.sha256":
 		if e.ComplexityRoot.ServiceAssignment.SHA256 == nil {
 			break
@@ -9592,6 +9631,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("RollbackAppInput", ec.unmarshalInputRollbackAppInput),
 			graphql.NewInputUnmarshaler("RotateAccessKeyInput", ec.unmarshalInputRotateAccessKeyInput),
 			graphql.NewInputUnmarshaler("RotateCertificateAuthorityInput", ec.unmarshalInputRotateCertificateAuthorityInput),
+			graphql.NewInputUnmarshaler("RuntimeInput", ec.unmarshalInputRuntimeInput),
 			graphql.NewInputUnmarshaler("ScaleAppInput", ec.unmarshalInputScaleAppInput),
 			graphql.NewInputUnmarshaler("ScanVolumeBackupsInput", ec.unmarshalInputScanVolumeBackupsInput),
 			graphql.NewInputUnmarshaler("ScheduleVolumeBackupsInput", ec.unmarshalInputScheduleVolumeBackupsInput),
@@ -9754,75 +9794,6 @@ scalar Int64
 "Binary data as base64 text."
 scalar Bytes
 
-"The role of an access key, which determines what it allows."
-enum Role {
-  "Reads everything except secrets, access keys and the audit log."
-  VIEWER
-  "Reads what a VIEWER reads, and changes nodes, instances, services, images and volumes."
-  OPERATOR
-  "Allows everything, including access keys and the audit log."
-  ADMIN
-  "For the agent of a node: its heartbeats, reports, assignments and requests."
-  NODE
-  "Registers and deregisters entries of the discovery feed, within the scope of the key."
-  REGISTRAR
-}
-
-"The access level of a field: the roles that may use it."
-enum Access {
-  "Every access key."
-  ANY_KEY
-  "VIEWER, OPERATOR and ADMIN."
-  VIEWER
-  "OPERATOR and ADMIN."
-  OPERATOR
-  "ADMIN only."
-  ADMIN
-  "NODE for its own node, and ADMIN."
-  NODE
-  "REGISTRAR within its scope, OPERATOR and ADMIN."
-  REGISTRAR
-  "REGISTRAR, VIEWER, OPERATOR and ADMIN."
-  REGISTRAR_OR_VIEWER
-  "Callers that present a join token instead of an access key."
-  JOIN_TOKEN
-}
-
-"The kind of an error, in ` + "`" + `errors[].extensions.code` + "`" + `. The message of the error says what to do next."
-enum ErrorCode {
-  "The input is invalid; ` + "`" + `extensions.field` + "`" + ` names the field."
-  INVALID
-  "The request has no valid access key."
-  UNAUTHENTICATED
-  "The role or the scope of the access key does not allow this."
-  FORBIDDEN
-  "The object does not exist."
-  NOT_FOUND
-  "The node is not registered. The agent has to call ` + "`" + `registerNode` + "`" + ` again."
-  UNKNOWN_NODE
-  "The name is already in use."
-  ALREADY_EXISTS
-  "Another running agent uses the identity of this node."
-  DUPLICATE_IDENTITY
-  "A newer agent has taken over this identity. The caller must not register again."
-  SUPERSEDED
-  "The request conflicts with the state of the object, or its ` + "`" + `requestId` + "`" + ` was used with another input."
-  CONFLICT
-  "No node fits; ` + "`" + `extensions.nodes` + "`" + ` has the reason of each node."
-  NO_CAPACITY
-  "A limit of the server is reached; ` + "`" + `extensions.limit` + "`" + ` names it."
-  LIMIT
-  "The server could not complete the request. A mutation may still have happened: retry it with the same ` + "`" + `requestId` + "`" + `."
-  UNAVAILABLE
-  """
-  The cursor is older than the change log or belongs to another history. Read the lists again; ` + "`" + `extensions.oldest` + "`" + ` is
-  the oldest valid cursor.
-  """
-  COMPACTED
-  "The server has a defect; ` + "`" + `extensions.reference` + "`" + ` identifies the error in its log."
-  INTERNAL
-}
-
 "Read operations."
 type Query {
   "Returns a node, or null if it does not exist."
@@ -9830,6 +9801,7 @@ type Query {
     "The id (name) or the uid of the node."
     id: ID!
   ): Node @auth(requires: VIEWER)
+
   "Lists nodes, sorted by id."
   nodes(
     "Return only nodes that match every given field."
@@ -9839,11 +9811,19 @@ type Query {
     "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
     after: String
   ): NodeConnection @auth(requires: VIEWER)
+
+  "Returns what ` + "`" + `drainNode` + "`" + ` would do with each instance that runs on a node. It changes nothing."
+  planDrain(
+    "The id or uid of the node."
+    id: ID!
+  ): [Move!] @auth(requires: OPERATOR)
+
   "Returns an instance, or null if it does not exist."
   instance(
     "The id or name of the instance, such as ` + "`" + `i-1` + "`" + `."
     id: ID!
   ): Instance @auth(requires: VIEWER)
+
   "Lists instances, sorted by the number in their id."
   instances(
     "Return only instances that match every given field."
@@ -9853,42 +9833,16 @@ type Query {
     "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
     after: String
   ): InstanceConnection @auth(requires: VIEWER)
+
   "Lists the sizes of instances, smallest first."
   instanceTypes: [InstanceTypeInfo!] @auth(requires: VIEWER)
-  "Returns the health of the cluster: counts of nodes and instances by status, and the active conditions."
-  clusterHealth: ClusterHealth @auth(requires: VIEWER)
-  "Returns an image of the server, or null if it does not exist."
-  image(
-    "The name of the image, or the reference from which it was pulled."
-    name: String!
-  ): Image @auth(requires: VIEWER)
-  """
-  Asks the registry of an image for the present digest of its tag, which takes up to 3 s. Returns null if the image does
-  not exist or was not pulled by a tag.
-  """
-  imageTag(
-    "The name of the image."
-    name: String!
-  ): ImageTag @auth(requires: VIEWER)
-  "Returns those of the layers that the server has. An import may leave out their files."
-  storedLayers(
-    "The digests of the uncompressed layers, at most 1,024."
-    digests: [String!]!
-  ): [String!] @auth(requires: OPERATOR)
-  "Lists the OCI registries for which the server has a login or other settings, sorted by host."
-  registryLogins: [RegistryLogin!] @auth(requires: OPERATOR)
-  "Lists the images of the server, sorted by name. Nodes can have additional local images."
-  images(
-    "The maximum number of results, from 1 to 100; 20 by default."
-    first: Int = 20
-    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
-    after: String
-  ): ImageConnection @auth(requires: VIEWER)
+
   "Returns a service, or null if it does not exist."
   service(
     "The id or name of the service, such as ` + "`" + `svc-1` + "`" + `."
     id: ID!
   ): Service @auth(requires: VIEWER)
+
   """
   Lists services, sorted by the number in their id. Removed services are included only if the filter selects their
   status.
@@ -9901,11 +9855,26 @@ type Query {
     "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
     after: String
   ): ServiceConnection @auth(requires: VIEWER)
+
+  "Reads the change log, oldest change first."
+  changes(
+    "Return only changes after this cursor. Absent: start with the oldest change that is retained."
+    since: Cursor
+    """
+    Return only changes of this object: the id of an instance or a service, the id or uid of a node, or ` + "`" + `image/` + "`" + ` and
+    the name of an image.
+    """
+    objectId: ID
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+  ): ChangeConnection @auth(requires: VIEWER)
+
   "Returns an app, or null. A key that is limited to some nodes sees no apps."
   app(
     "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
     id: ID!
   ): App @auth(requires: VIEWER)
+
   "Lists apps, oldest first."
   apps(
     "Return only apps that match every given field."
@@ -9915,6 +9884,7 @@ type Query {
     "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
     after: String
   ): AppConnection @auth(requires: VIEWER)
+
   """
   Returns what ` + "`" + `deployApp` + "`" + ` would change and where the scheduler would place each replica. It changes nothing, except
   that the server pulls an image that the cluster lacks.
@@ -9923,6 +9893,7 @@ type Query {
     "The input of ` + "`" + `deployApp` + "`" + `."
     input: DeployAppInput!
   ): AppPlan @auth(requires: OPERATOR)
+
   """
   Looks up entries of the discovery feed from memory, including entries of other clusters. Sorted by IP address, IPv4
   first. If this cluster and another one published the same endpoint, only the entry of this cluster is returned.
@@ -9942,16 +9913,45 @@ type Query {
     """
     preferred: Boolean = false
   ): Registrations @auth(requires: REGISTRAR_OR_VIEWER)
-  "Returns what ` + "`" + `drainNode` + "`" + ` would do with each instance that runs on a node. It changes nothing."
-  planDrain(
-    "The id or uid of the node."
-    id: ID!
-  ): [Move!] @auth(requires: OPERATOR)
+
+  "Returns an image of the server, or null if it does not exist."
+  image(
+    "The name of the image, or the reference from which it was pulled."
+    name: String!
+  ): Image @auth(requires: VIEWER)
+
+  """
+  Asks the registry of an image for the present digest of its tag, which takes up to 3 s. Returns null if the image does
+  not exist or was not pulled by a tag.
+  """
+  imageTag(
+    "The name of the image."
+    name: String!
+  ): ImageTag @auth(requires: VIEWER)
+
+  "Returns those of the layers that the server has. An import may leave out their files."
+  storedLayers(
+    "The digests of the uncompressed layers, at most 1,024."
+    digests: [String!]!
+  ): [String!] @auth(requires: OPERATOR)
+
+  "Lists the OCI registries for which the server has a login or other settings, sorted by host."
+  registryLogins: [RegistryLogin!] @auth(requires: OPERATOR)
+
+  "Lists the images of the server, sorted by name. Nodes can have additional local images."
+  images(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): ImageConnection @auth(requires: VIEWER)
+
   "Returns the record of a volume, or null if it belongs to no app and has no backups."
   volumeRecord(
     "The name of the volume."
     name: String!
   ): VolumeRecord @auth(requires: VIEWER)
+
   "Lists the records of volumes, sorted by name."
   volumeRecords(
     "The maximum number of results, from 1 to 100; 20 by default."
@@ -9959,11 +9959,13 @@ type Query {
     "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
     after: String
   ): VolumeRecordConnection @auth(requires: VIEWER)
+
   "Returns a job, or null if there is none."
   volumeJob(
     "The id of the job."
     id: ID!
   ): VolumeJob @auth(requires: VIEWER)
+
   "Lists the jobs of volumes, oldest first. Those that have ended are retained as long as terminated instances."
   volumeJobs(
     "The maximum number of results, from 1 to 100; 20 by default."
@@ -9971,6 +9973,7 @@ type Query {
     "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
     after: String
   ): VolumeJobConnection @auth(requires: VIEWER)
+
   """
   Lists the volumes of all nodes, sorted by name. A name usually identifies one volume in the cluster; it is ambiguous
   only if several nodes already had a volume of that name when they joined.
@@ -9983,67 +9986,16 @@ type Query {
     "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
     after: String
   ): VolumeConnection @auth(requires: VIEWER)
-  "Reads the change log, oldest change first."
-  changes(
-    "Return only changes after this cursor. Absent: start with the oldest change that is retained."
-    since: Cursor
-    """
-    Return only changes of this object: the id of an instance or a service, the id or uid of a node, or ` + "`" + `image/` + "`" + ` and
-    the name of an image.
-    """
-    objectId: ID
-    "The maximum number of results, from 1 to 100; 20 by default."
-    first: Int = 20
-  ): ChangeConnection @auth(requires: VIEWER)
+
+  "Returns the health of the cluster: counts of nodes and instances by status, and the active conditions."
+  clusterHealth: ClusterHealth @auth(requires: VIEWER)
+
   "Returns the version and settings of the server, and the range of its change log."
   serverInfo: ServerInfo @auth(requires: VIEWER)
-  "Returns the access key of the caller, or null if the server requires no key."
-  whoami: AccessKey @auth(requires: ANY_KEY)
-  "Lists access keys, including revoked and expired ones, sorted by the number in their id."
-  accessKeys(
-    "The maximum number of results, from 1 to 100; 20 by default."
-    first: Int = 20
-    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
-    after: String
-  ): AccessKeyConnection @auth(requires: ADMIN)
-  "Lists the join tokens that have not expired."
-  joinTokens: [JoinToken!] @auth(requires: ADMIN)
+
   "Lists the servers of the cluster, sorted by name."
   servers: [Server!] @auth(requires: VIEWER)
-  "Lists the certificate authorities of the cluster, newest first. Empty if the server has no TLS."
-  certificateAuthorities: [CertificateAuthority!] @auth(requires: VIEWER)
-  "Reads the audit log, newest entry first: every attempt to change something, including refused ones."
-  auditLog(
-    "Return only entries that match every given field."
-    filter: AuditFilter
-    "The maximum number of results, from 1 to 100; 20 by default."
-    first: Int = 20
-    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
-    after: String
-  ): AuditConnection @auth(requires: ADMIN)
-  "For agents: returns everything that a node has to run."
-  assignments(
-    "The uid of the node."
-    uid: ID!
-    "The incarnation that the agent registered with."
-    incarnation: Int64!
-  ): Assignments @auth(requires: NODE)
-  "For agents: returns the other nodes and the subnets of their instances, for routing."
-  peers(
-    "The uid of the node."
-    uid: ID!
-    "The incarnation that the agent registered with."
-    incarnation: Int64!
-  ): Peers @auth(requires: NODE)
-  "For agents: returns how the peers of a node have changed since an earlier tag."
-  peerChanges(
-    "The uid of the node."
-    uid: ID!
-    "The incarnation that the agent registered with."
-    incarnation: Int64!
-    "The tag of the peers that the agent has."
-    since: String!
-  ): PeerChanges @auth(requires: NODE)
+
   "Explains a node, an instance, a service, an app or the cluster. Null if the object does not exist."
   why(
     "The id or name of the object. Without it, the cluster."
@@ -10051,6 +10003,7 @@ type Query {
     "Also ask the registry of the object's image whether its tag has moved. This takes up to 3 s."
     lookUpTag: Boolean = false
   ): Why @auth(requires: VIEWER)
+
   "Returns the resource usage of an object over time. The server keeps it in memory only, so a restart loses it."
   usageHistory(
     "The id or name of a node, an instance or an app. For a service, the usage is that of its instance."
@@ -10058,6 +10011,7 @@ type Query {
     "How far to look back, at most 24h."
     span: Duration = "1h"
   ): UsageHistory @auth(requires: VIEWER)
+
   """
   Returns the cluster as it was, rebuilt from the change log. Give either a cursor or a time.
   COMPACTED: the log no longer reaches back so far.
@@ -10068,6 +10022,7 @@ type Query {
     "The state at this time."
     time: Time
   ): State @auth(requires: VIEWER)
+
   "Lists the objects that differ between two moments. COMPACTED: the change log no longer reaches back so far."
   difference(
     "The moment to compare from."
@@ -10079,6 +10034,7 @@ type Query {
     "Continue after this cursor of an edge."
     after: String
   ): DifferenceConnection @auth(requires: VIEWER)
+
   "Lists changes and audit entries together, newest first. Only an ADMIN gets audit entries."
   timeline(
     "Return only entries that match every given field."
@@ -10088,6 +10044,59 @@ type Query {
     "Continue after this cursor of an edge."
     after: String
   ): TimelineConnection @auth(requires: VIEWER)
+
+  "Returns the access key of the caller, or null if the server requires no key."
+  whoami: AccessKey @auth(requires: ANY_KEY)
+
+  "Lists access keys, including revoked and expired ones, sorted by the number in their id."
+  accessKeys(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): AccessKeyConnection @auth(requires: ADMIN)
+
+  "Lists the join tokens that have not expired."
+  joinTokens: [JoinToken!] @auth(requires: ADMIN)
+
+  "Lists the certificate authorities of the cluster, newest first. Empty if the server has no TLS."
+  certificateAuthorities: [CertificateAuthority!] @auth(requires: VIEWER)
+
+  "Reads the audit log, newest entry first: every attempt to change something, including refused ones."
+  auditLog(
+    "Return only entries that match every given field."
+    filter: AuditFilter
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): AuditConnection @auth(requires: ADMIN)
+
+  "For agents: returns everything that a node has to run."
+  assignments(
+    "The uid of the node."
+    uid: ID!
+    "The incarnation that the agent registered with."
+    incarnation: Int64!
+  ): Assignments @auth(requires: NODE)
+
+  "For agents: returns the other nodes and the subnets of their instances, for routing."
+  peers(
+    "The uid of the node."
+    uid: ID!
+    "The incarnation that the agent registered with."
+    incarnation: Int64!
+  ): Peers @auth(requires: NODE)
+
+  "For agents: returns how the peers of a node have changed since an earlier tag."
+  peerChanges(
+    "The uid of the node."
+    uid: ID!
+    "The incarnation that the agent registered with."
+    incarnation: Int64!
+    "The tag of the peers that the agent has."
+    since: String!
+  ): PeerChanges @auth(requires: NODE)
 }
 
 "Write operations."
@@ -10097,31 +10106,25 @@ type Mutation {
     "The node and its instances."
     input: RegisterNodeInput!
   ): RegisterNodePayload @auth(requires: NODE)
+
   "For agents: reports that the node is alive. After the error UNKNOWN_NODE the agent has to register again."
   heartbeat(
     "The node and its current usage and conditions."
     input: HeartbeatInput!
   ): HeartbeatPayload @auth(requires: NODE)
-  "For agents: reports everything that is on the node, after each change there."
-  reportInstances(
-    "The instances, images and volumes of the node."
-    input: ReportInstancesInput!
-  ): ReportInstancesPayload @auth(requires: NODE)
-  "For agents: responds to a request from ` + "`" + `agentRequests` + "`" + `."
-  answerAgentRequest(
-    "The response."
-    input: AnswerAgentRequestInput!
-  ): AnswerAgentRequestPayload @auth(requires: NODE)
+
   "Excludes a node from the placement of new instances. Its instances continue to run."
   cordonNode(
     "The node and the reason."
     input: CordonNodeInput!
   ): CordonNodePayload @auth(requires: OPERATOR)
+
   "Allows new instances on a node again, and cancels a drain."
   uncordonNode(
     "The node."
     input: UncordonNodeInput!
   ): UncordonNodePayload @auth(requires: OPERATOR)
+
   """
   Cordons a node and waits until its instances have ended. Apps move their replicas to other nodes. Instances that still
   run at the deadline are stopped as by ` + "`" + `stopInstance` + "`" + `. ` + "`" + `uncordonNode` + "`" + ` cancels the drain.
@@ -10130,21 +10133,19 @@ type Mutation {
     "The node and the deadline."
     input: DrainNodeInput!
   ): DrainNodePayload @auth(requires: OPERATOR)
+
   "Sets and removes labels of a node. The edits persist when its agent registers again."
   labelNode(
     "The node and the labels."
     input: LabelNodeInput!
   ): LabelNodePayload @auth(requires: OPERATOR)
-  "Sets and removes labels of an instance."
-  labelInstance(
-    "The instance and the labels."
-    input: LabelInstanceInput!
-  ): LabelInstancePayload @auth(requires: OPERATOR)
+
   "Removes a node from the registry. Its instances become LOST, and its agent can no longer register."
   removeNode(
     "The node."
     input: RemoveNodeInput!
   ): RemoveNodePayload @auth(requires: OPERATOR)
+
   """
   Forgets a node that was pruned or removed: its name becomes free, its access keys are revoked and its instances are
   terminated.
@@ -10153,21 +10154,19 @@ type Mutation {
     "The node."
     input: ForgetNodeInput!
   ): ForgetNodePayload @auth(requires: OPERATOR)
-  "Releases the brake. Nodes that remain silent are pruned after another full ` + "`" + `pruneAfter` + "`" + `."
-  releaseBrake(
-    "The reason."
-    input: ReleaseBrakeInput!
-  ): ReleaseBrakePayload @auth(requires: OPERATOR)
+
   "Places a new instance on a node and returns immediately. The node provisions it in the background."
   launchInstance(
     "The settings of the instance."
     input: LaunchInstanceInput!
   ): LaunchInstancePayload @auth(requires: OPERATOR)
+
   "Starts a STOPPED or FAILED instance on its node."
   startInstance(
     "The instance."
     input: StartInstanceInput!
   ): StartInstancePayload @auth(requires: OPERATOR)
+
   """
   Stops an instance, which retains its id and its disk. Its services are withdrawn from the discovery feed immediately
   and continue to run for their ` + "`" + `drainFor` + "`" + `.
@@ -10176,11 +10175,163 @@ type Mutation {
     "The instance."
     input: StopInstanceInput!
   ): StopInstancePayload @auth(requires: OPERATOR)
+
   "Stops an instance as ` + "`" + `stopInstance` + "`" + ` does, and starts it with a new generation."
   restartInstance(
     "The instance."
     input: RestartInstanceInput!
   ): RestartInstancePayload @auth(requires: OPERATOR)
+
+  """
+  Manages an UNKNOWN instance and its services from now on, as they were found. To discard it, use
+  ` + "`" + `terminateInstance` + "`" + `. For any other instance, only its UNKNOWN services are adopted.
+  """
+  adoptInstance(
+    "The instance."
+    input: AdoptInstanceInput!
+  ): AdoptInstancePayload @auth(requires: OPERATOR)
+
+  """
+  Terminates an instance and deletes its disk; its id is never reused. Its services are withdrawn from the discovery
+  feed immediately and continue to run for their ` + "`" + `drainFor` + "`" + `.
+  """
+  terminateInstance(
+    "The instance."
+    input: TerminateInstanceInput!
+  ): TerminateInstancePayload @auth(requires: OPERATOR)
+
+  "Sets and removes labels of an instance."
+  labelInstance(
+    "The instance and the labels."
+    input: LabelInstanceInput!
+  ): LabelInstancePayload @auth(requires: OPERATOR)
+
+  """
+  Deploys an application into an existing instance or a new one, and returns immediately. The node deploys it in the
+  background.
+  """
+  deployService(
+    "The settings of the service."
+    input: DeployServiceInput!
+  ): DeployServicePayload @auth(requires: OPERATOR)
+
+  """
+  Adds a process that already runs in an instance as a service. muster checks and publishes it, but never starts or
+  stops it.
+  """
+  registerService(
+    "The process and its settings."
+    input: RegisterServiceInput!
+  ): RegisterServicePayload @auth(requires: OPERATOR)
+
+  "Starts a service that was stopped or has ended."
+  startService(
+    "The service."
+    input: StartServiceInput!
+  ): StartServicePayload @auth(requires: OPERATOR)
+
+  "Stops a service, which retains its id, its files and its log."
+  stopService(
+    "The service."
+    input: StopServiceInput!
+  ): StopServicePayload @auth(requires: OPERATOR)
+
+  "Stops a service and starts it again."
+  restartService(
+    "The service."
+    input: RestartServiceInput!
+  ): RestartServicePayload @auth(requires: OPERATOR)
+
+  "Removes a service, and its instance if that was launched for the service."
+  removeService(
+    "The service."
+    input: RemoveServiceInput!
+  ): RemoveServicePayload @auth(requires: OPERATOR)
+
+  "For services: reports the result of a TTL check. Fails with UNAVAILABLE while the node is disconnected."
+  reportCheck(
+    "The check and its result."
+    input: ReportCheckInput!
+  ): ReportCheckPayload @auth(requires: REGISTRAR)
+
+  """
+  Creates an app, or changes the app of that name. If what its replicas run has changed, this creates a release and
+  returns while it is rolled out. A rollout in progress is superseded.
+  """
+  deployApp(
+    "The app and its settings."
+    input: DeployAppInput!
+  ): DeployAppPayload @auth(requires: OPERATOR)
+
+  "Sets the number of replicas. Those with the highest numbers are removed first."
+  scaleApp(
+    "The app and the number."
+    input: ScaleAppInput!
+  ): ScaleAppPayload @auth(requires: OPERATOR)
+
+  "Rolls an earlier release out again, without its ` + "`" + `beforeDeploy` + "`" + `."
+  rollbackApp(
+    "The app and the release."
+    input: RollbackAppInput!
+  ): RollbackAppPayload @auth(requires: OPERATOR)
+
+  "Replaces all replicas, by the rollout of a copy of their release."
+  restartApp(
+    "The app."
+    input: RestartAppInput!
+  ): RestartAppPayload @auth(requires: OPERATOR)
+
+  "Removes all replicas. The app keeps its settings, releases and volumes."
+  stopApp(
+    "The app."
+    input: StopAppInput!
+  ): StopAppPayload @auth(requires: OPERATOR)
+
+  "Starts the replicas of a stopped app."
+  startApp(
+    "The app."
+    input: StartAppInput!
+  ): StartAppPayload @auth(requires: OPERATOR)
+
+  "Removes all replicas, and then the app with its releases. Volumes stay."
+  removeApp(
+    "The app."
+    input: RemoveAppInput!
+  ): RemoveAppPayload @auth(requires: OPERATOR)
+
+  "Keeps a rollout from replacing further replicas. Replacements that have begun are completed."
+  pauseRollout(
+    "The app."
+    input: PauseRolloutInput!
+  ): PauseRolloutPayload @auth(requires: OPERATOR)
+
+  "Continues a paused rollout."
+  resumeRollout(
+    "The app."
+    input: ResumeRolloutInput!
+  ): ResumeRolloutPayload @auth(requires: OPERATOR)
+
+  "Adds an entry to the discovery feed by hand, or updates it."
+  register(
+    "The entry."
+    input: RegisterInput!
+  ): RegisterPayload @auth(requires: REGISTRAR)
+
+  "Removes an entry that was added by hand from the discovery feed."
+  deregister(
+    "The entry."
+    input: DeregisterInput!
+  ): DeregisterPayload @auth(requires: REGISTRAR)
+
+  """
+  Compares the discovery feed with the entries that this cluster should have there. Fails with CONFLICT if the server
+  publishes no feed.
+  """
+  verifyFeed(
+    "Whether to repair differences."
+    input: VerifyFeedInput!
+  ): VerifyFeedPayload @auth(requires: ADMIN)
+
   """
   Removes the name of an image. Instances of the image continue to run; its archive is deleted when no instance needs
   it. To import an image, use ` + "`" + `PUT /images/NAME` + "`" + `.
@@ -10189,6 +10340,7 @@ type Mutation {
     "The image."
     input: RemoveImageInput!
   ): RemoveImagePayload @auth(requires: OPERATOR)
+
   """
   Pulls an image from its OCI registry, for the architectures of the nodes. It returns the progress after at most 5 s,
   and the pull continues: repeat the call with its ` + "`" + `id` + "`" + ` until ` + "`" + `image` + "`" + ` is set. After a failure or a restart of the
@@ -10198,21 +10350,25 @@ type Mutation {
     "The image."
     input: PullImageInput!
   ): PullImagePayload @auth(requires: OPERATOR)
+
   "Stores the login and settings for an OCI registry, after the registry has accepted them."
   loginRegistry(
     "The registry and its settings."
     input: LoginRegistryInput!
   ): LoginRegistryPayload @auth(requires: OPERATOR)
+
   "Deletes the login and settings for an OCI registry. Images that were pulled from it remain."
   logoutRegistry(
     "The registry."
     input: LogoutRegistryInput!
   ): LogoutRegistryPayload @auth(requires: OPERATOR)
+
   "Starts a backup of a volume. For a volume of an app, it backs up all volumes of the replica, with the app's policy."
   backUpVolume(
     "The volume."
     input: BackUpVolumeInput!
   ): BackUpVolumePayload @auth(requires: OPERATOR)
+
   """
   Starts to restore a backup as a volume. Volumes that have its name are renamed and kept, on every node. Fails with
   CONFLICT while an instance uses one of them. The volumes of its app that were backed up together with it are restored
@@ -10222,6 +10378,7 @@ type Mutation {
     "The backup and its destination."
     input: RestoreVolumeInput!
   ): RestoreVolumePayload @auth(requires: OPERATOR)
+
   """
   Starts to restore the newest backup of a volume into a temporary one. For a volume of an app, a replica without a
   network must then pass its checks with the data.
@@ -10230,6 +10387,7 @@ type Mutation {
     "The volume."
     input: VerifyVolumeBackupInput!
   ): VerifyVolumeBackupPayload @auth(requires: OPERATOR)
+
   """
   Starts to read the list of a volume's backups from its repository, which may have some that this server does not know.
   """
@@ -10237,16 +10395,19 @@ type Mutation {
     "The volume."
     input: ScanVolumeBackupsInput!
   ): ScanVolumeBackupsPayload @auth(requires: OPERATOR)
+
   "Fails a job. Fails with CONFLICT if the job has ended, or only has to rename volumes."
   cancelVolumeJob(
     "The job."
     input: CancelVolumeJobInput!
   ): CancelVolumeJobPayload @auth(requires: OPERATOR)
+
   "Sets the interval between the backups of a volume that belongs to no app."
   scheduleVolumeBackups(
     "The volume and the interval."
     input: ScheduleVolumeBackupsInput!
   ): ScheduleVolumeBackupsPayload @auth(requires: OPERATOR)
+
   """
   Gives up the replicas of an app on nodes that are not HEALTHY, restores their volumes elsewhere, and starts them
   there. A node that returns stops its replicas, and keeps its volumes under other names.
@@ -10255,140 +10416,54 @@ type Mutation {
     "The app."
     input: RecoverAppInput!
   ): RecoverAppPayload @auth(requires: OPERATOR)
+
   "Creates or stores the key that encrypts the backups of volumes."
   setVolumeBackupKey(
     "The key."
     input: SetVolumeBackupKeyInput!
   ): SetVolumeBackupKeyPayload @auth(requires: ADMIN)
+
   "Returns the key of volume backups, and records that in the audit."
   revealVolumeBackupKey(
     "The reason."
     input: RevealVolumeBackupKeyInput!
   ): RevealVolumeBackupKeyPayload @auth(requires: ADMIN)
+
   """
-  Makes the directory that is in the place of a REPLACED volume the volume. Fails with CONFLICT for any other status.
+  Makes the directory that is in the place of a REPLACED volume the volume. Fails with CONFLICT for any other status,
+  while an instance runs with the volume, and for an empty directory without ` + "`" + `empty` + "`" + `.
   """
   acceptVolume(
     "The volume."
     input: AcceptVolumeInput!
   ): AcceptVolumePayload @auth(requires: OPERATOR)
+
   "Deletes a volume and its data. Fails with CONFLICT while an instance or an app uses it, even a stopped one."
   removeVolume(
     "The volume."
     input: RemoveVolumeInput!
   ): RemoveVolumePayload @auth(requires: OPERATOR)
+
+  "Releases the brake. Nodes that remain silent are pruned after another full ` + "`" + `pruneAfter` + "`" + `."
+  releaseBrake(
+    "The reason."
+    input: ReleaseBrakeInput!
+  ): ReleaseBrakePayload @auth(requires: OPERATOR)
+
   """
-  Deploys an application into an existing instance or a new one, and returns immediately. The node deploys it in the
-  background.
+  Removes one of several servers. If it runs, it stops. CONFLICT: the others could not go on without it.
   """
-  deployService(
-    "The settings of the service."
-    input: DeployServiceInput!
-  ): DeployServicePayload @auth(requires: OPERATOR)
-  """
-  Adds a process that already runs in an instance as a service. muster checks and publishes it, but never starts or
-  stops it.
-  """
-  registerService(
-    "The process and its settings."
-    input: RegisterServiceInput!
-  ): RegisterServicePayload @auth(requires: OPERATOR)
-  "Starts a service that was stopped or has ended."
-  startService(
-    "The service."
-    input: StartServiceInput!
-  ): StartServicePayload @auth(requires: OPERATOR)
-  "Stops a service, which retains its id, its files and its log."
-  stopService(
-    "The service."
-    input: StopServiceInput!
-  ): StopServicePayload @auth(requires: OPERATOR)
-  "Stops a service and starts it again."
-  restartService(
-    "The service."
-    input: RestartServiceInput!
-  ): RestartServicePayload @auth(requires: OPERATOR)
-  "Removes a service, and its instance if that was launched for the service."
-  removeService(
-    "The service."
-    input: RemoveServiceInput!
-  ): RemoveServicePayload @auth(requires: OPERATOR)
-  """
-  Creates an app, or changes the app of that name. If what its replicas run has changed, this creates a release and
-  returns while it is rolled out. A rollout in progress is superseded.
-  """
-  deployApp(
-    "The app and its settings."
-    input: DeployAppInput!
-  ): DeployAppPayload @auth(requires: OPERATOR)
-  "Sets the number of replicas. Those with the highest numbers are removed first."
-  scaleApp(
-    "The app and the number."
-    input: ScaleAppInput!
-  ): ScaleAppPayload @auth(requires: OPERATOR)
-  "Rolls an earlier release out again, without its ` + "`" + `beforeDeploy` + "`" + `."
-  rollbackApp(
-    "The app and the release."
-    input: RollbackAppInput!
-  ): RollbackAppPayload @auth(requires: OPERATOR)
-  "Replaces all replicas, by the rollout of a copy of their release."
-  restartApp(
-    "The app."
-    input: RestartAppInput!
-  ): RestartAppPayload @auth(requires: OPERATOR)
-  "Removes all replicas. The app keeps its settings, releases and volumes."
-  stopApp(
-    "The app."
-    input: StopAppInput!
-  ): StopAppPayload @auth(requires: OPERATOR)
-  "Starts the replicas of a stopped app."
-  startApp(
-    "The app."
-    input: StartAppInput!
-  ): StartAppPayload @auth(requires: OPERATOR)
-  "Removes all replicas, and then the app with its releases. Volumes stay."
-  removeApp(
-    "The app."
-    input: RemoveAppInput!
-  ): RemoveAppPayload @auth(requires: OPERATOR)
-  "Keeps a rollout from replacing further replicas. Replacements that have begun are completed."
-  pauseRollout(
-    "The app."
-    input: PauseRolloutInput!
-  ): PauseRolloutPayload @auth(requires: OPERATOR)
-  "Continues a paused rollout."
-  resumeRollout(
-    "The app."
-    input: ResumeRolloutInput!
-  ): ResumeRolloutPayload @auth(requires: OPERATOR)
-  "Adds an entry to the discovery feed by hand, or updates it."
-  register(
-    "The entry."
-    input: RegisterInput!
-  ): RegisterPayload @auth(requires: REGISTRAR)
-  "Removes an entry that was added by hand from the discovery feed."
-  deregister(
-    "The entry."
-    input: DeregisterInput!
-  ): DeregisterPayload @auth(requires: REGISTRAR)
-  """
-  Compares the discovery feed with the entries that this cluster should have there. Fails with CONFLICT if the server
-  publishes no feed.
-  """
-  verifyFeed(
-    "Whether to repair differences."
-    input: VerifyFeedInput!
-  ): VerifyFeedPayload @auth(requires: ADMIN)
-  "For services: reports the result of a TTL check. Fails with UNAVAILABLE while the node is disconnected."
-  reportCheck(
-    "The check and its result."
-    input: ReportCheckInput!
-  ): ReportCheckPayload @auth(requires: REGISTRAR)
+  removeServer(
+    "The server."
+    input: RemoveServerInput!
+  ): RemoveServerPayload @auth(requires: ADMIN)
+
   "Creates an access key. Only this response contains its secret."
   createAccessKey(
     "The settings of the key."
     input: CreateAccessKeyInput!
   ): CreateAccessKeyPayload @auth(requires: ADMIN)
+
   """
   Revokes an access key permanently. Its open streams and the browser sessions that were signed in with it end
   immediately.
@@ -10397,33 +10472,31 @@ type Mutation {
     "The key."
     input: RevokeAccessKeyInput!
   ): RevokeAccessKeyPayload @auth(requires: ADMIN)
+
   "Replaces the secret of an access key. Without an overlap, browser sessions that were signed in with the key end."
   rotateAccessKey(
     "The key, and how long its current secret remains valid."
     input: RotateAccessKeyInput!
   ): RotateAccessKeyPayload @auth(requires: ADMIN)
-  """
-  Removes one of several servers. If it runs, it stops. CONFLICT: the others could not go on without it.
-  """
-  removeServer(
-    "The server."
-    input: RemoveServerInput!
-  ): RemoveServerPayload @auth(requires: ADMIN)
+
   "Creates a token with which machines join the cluster as nodes, or as servers."
   createJoinToken(
     "The settings of the token."
     input: CreateJoinTokenInput!
   ): CreateJoinTokenPayload @auth(requires: ADMIN)
+
   "Revokes a join token. Nodes that joined with it remain."
   revokeJoinToken(
     "The token."
     input: RevokeJoinTokenInput!
   ): RevokeJoinTokenPayload @auth(requires: ADMIN)
+
   "For machines that join: exchanges a join token for the access key and the certificate of a node."
   joinNode(
     "The name of the node and a certificate request."
     input: JoinNodeInput!
   ): JoinNodePayload @auth(requires: JOIN_TOKEN)
+
   """
   Replaces the certificate authority of the cluster with a new one. Clients that trust any of the last three
   authorities stay connected.
@@ -10432,32 +10505,30 @@ type Mutation {
     "The certificate authority to replace."
     input: RotateCertificateAuthorityInput!
   ): RotateCertificateAuthorityPayload @auth(requires: ADMIN)
+
   "For agents: issues a new certificate before the current one expires."
   renewCertificate(
     "The certificate request."
     input: RenewCertificateInput!
   ): RenewCertificatePayload @auth(requires: NODE)
+
   "Creates a one-time code that signs a browser in with the rights of the caller for 12 hours."
   createSignIn(
     "The validity of the code."
     input: CreateSignInInput!
   ): CreateSignInPayload @auth(requires: VIEWER)
-  """
-  Manages an UNKNOWN instance and its services from now on, as they were found. To discard it, use
-  ` + "`" + `terminateInstance` + "`" + `. For any other instance, only its UNKNOWN services are adopted.
-  """
-  adoptInstance(
-    "The instance."
-    input: AdoptInstanceInput!
-  ): AdoptInstancePayload @auth(requires: OPERATOR)
-  """
-  Terminates an instance and deletes its disk; its id is never reused. Its services are withdrawn from the discovery
-  feed immediately and continue to run for their ` + "`" + `drainFor` + "`" + `.
-  """
-  terminateInstance(
-    "The instance."
-    input: TerminateInstanceInput!
-  ): TerminateInstancePayload @auth(requires: OPERATOR)
+
+  "For agents: reports everything that is on the node, after each change there."
+  reportInstances(
+    "The instances, images and volumes of the node."
+    input: ReportInstancesInput!
+  ): ReportInstancesPayload @auth(requires: NODE)
+
+  "For agents: responds to a request from ` + "`" + `agentRequests` + "`" + `."
+  answerAgentRequest(
+    "The response."
+    input: AnswerAgentRequestInput!
+  ): AnswerAgentRequestPayload @auth(requires: NODE)
 }
 
 "Streams of events. The ` + "`" + `…Changes` + "`" + ` streams deliver each change exactly once and resume from a cursor."
@@ -10471,6 +10542,7 @@ type Subscription {
     "Deliver only changes that match every given field."
     filter: HealthFilter
   ): HealthChange @auth(requires: VIEWER)
+
   "Streams every change of nodes."
   nodeChanges(
     "Resume after this cursor: first the changes since then, then new ones."
@@ -10480,6 +10552,7 @@ type Subscription {
     "Deliver only changes of nodes that match every given field."
     filter: NodeFilter
   ): NodeChange @auth(requires: VIEWER)
+
   "Streams every change of instances."
   instanceChanges(
     "Resume after this cursor: first the changes since then, then new ones."
@@ -10489,39 +10562,7 @@ type Subscription {
     "Deliver only changes of instances that match every given field."
     filter: InstanceFilter
   ): InstanceChange @auth(requires: VIEWER)
-  """
-  Streams every change of services. Their health is the one that their agents report: a node that becomes UNHEALTHY
-  causes an event in ` + "`" + `nodeChanges` + "`" + `, but none for its services.
-  """
-  serviceChanges(
-    "Resume after this cursor: first the changes since then, then new ones."
-    since: Cursor
-    "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
-    initial: Boolean = true
-    "Deliver only changes of services that match every given field."
-    filter: ServiceFilter
-  ): ServiceChange @auth(requires: VIEWER)
-  "Streams every change of apps, including each step of their rollouts."
-  appChanges(
-    "Resume after this cursor: first the changes since then, then new ones."
-    since: Cursor
-    "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
-    initial: Boolean = true
-    "Deliver only changes of apps that match every given field."
-    filter: AppFilter
-  ): AppChange @auth(requires: VIEWER)
-  """
-  Streams entries that are added to or removed from the discovery feed. A removed entry is delivered with its last
-  state and ` + "`" + `left: true` + "`" + `. Refreshes cause no events.
-  """
-  registrationChanges(
-    "Resume after this cursor: first the changes since then, then new ones."
-    since: Cursor
-    "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
-    initial: Boolean = true
-    "Deliver only entries that match every given field."
-    filter: RegistrationFilter
-  ): RegistrationChange @auth(requires: REGISTRAR_OR_VIEWER)
+
   """
   Streams the console output of an instance until the instance is terminated. On the error UNAVAILABLE its node is
   disconnected: resume later with ` + "`" + `after` + "`" + `.
@@ -10539,6 +10580,20 @@ type Subscription {
     "Continue with new output, also after a restart, until the instance is terminated."
     follow: Boolean = false
   ): LogPiece @auth(requires: VIEWER)
+
+  """
+  Streams every change of services. Their health is the one that their agents report: a node that becomes UNHEALTHY
+  causes an event in ` + "`" + `nodeChanges` + "`" + `, but none for its services.
+  """
+  serviceChanges(
+    "Resume after this cursor: first the changes since then, then new ones."
+    since: Cursor
+    "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
+    initial: Boolean = true
+    "Deliver only changes of services that match every given field."
+    filter: ServiceFilter
+  ): ServiceChange @auth(requires: VIEWER)
+
   """
   Streams the standard output and standard error of a service until the service is removed. On the error UNAVAILABLE
   its node is disconnected: resume later with ` + "`" + `after` + "`" + `.
@@ -10553,13 +10608,30 @@ type Subscription {
     "Continue with new output."
     follow: Boolean = false
   ): LogPiece @auth(requires: VIEWER)
-  "For agents: streams requests of the server to a node. A new connection of the same node replaces the previous one."
-  agentRequests(
-    "The uid of the node."
-    uid: ID!
-    "The incarnation that the agent registered with."
-    incarnation: Int64!
-  ): AgentRequest @auth(requires: NODE)
+
+  "Streams every change of apps, including each step of their rollouts."
+  appChanges(
+    "Resume after this cursor: first the changes since then, then new ones."
+    since: Cursor
+    "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
+    initial: Boolean = true
+    "Deliver only changes of apps that match every given field."
+    filter: AppFilter
+  ): AppChange @auth(requires: VIEWER)
+
+  """
+  Streams entries that are added to or removed from the discovery feed. A removed entry is delivered with its last
+  state and ` + "`" + `left: true` + "`" + `. Refreshes cause no events.
+  """
+  registrationChanges(
+    "Resume after this cursor: first the changes since then, then new ones."
+    since: Cursor
+    "Without ` + "`" + `since` + "`" + `: start with the current state (true, the default) or with the next change (false)."
+    initial: Boolean = true
+    "Deliver only entries that match every given field."
+    filter: RegistrationFilter
+  ): RegistrationChange @auth(requires: REGISTRAR_OR_VIEWER)
+
   """
   Streams a summary of each node, instance, service and app, and then each summary that differs: also when the cause
   is another object, or time. Events combine what happened within up to 400 ms. They also carry the problems of the
@@ -10571,6 +10643,7 @@ type Subscription {
     "Send the summaries as they were at this time, and complete."
     at: Time
   ): Overview @auth(requires: VIEWER)
+
   "Streams the result of the query ` + "`" + `usageHistory` + "`" + `, now and every 10 s."
   usageHistory(
     "The id or name of a node, an instance, a service or an app."
@@ -10578,9 +10651,17 @@ type Subscription {
     "How far to look back, at most 24h."
     span: Duration = "1h"
   ): UsageHistory @auth(requires: VIEWER)
+
+  "For agents: streams requests of the server to a node. A new connection of the same node replaces the previous one."
+  agentRequests(
+    "The uid of the node."
+    uid: ID!
+    "The incarnation that the agent registered with."
+    incarnation: Int64!
+  ): AgentRequest @auth(requires: NODE)
 }
 
-# --- nodes -----------------------------------------------------------------
+# --- nodes --------------------------------------------------------------------
 
 "The purpose of a node."
 enum NodeRole {
@@ -10788,19 +10869,306 @@ type NodeEdge {
   node: Node!
 }
 
-"The position of a page in a list."
-type PageInfo {
-  "Whether results follow after this page."
-  hasNextPage: Boolean!
-  "Whether there are results before this page."
-  hasPreviousPage: Boolean!
-  "The cursor of the first result; null on an empty page."
-  startCursor: String
-  "The cursor of the last result, to request the next page with; null on an empty page."
-  endCursor: String
+"An event of ` + "`" + `nodeChanges` + "`" + `."
+type NodeChange {
+  "The type of the event."
+  type: EventType!
+  "The cursor with which to resume after this event; null on PRESENT."
+  cursor: Cursor
+  "The position in the change log."
+  revision: Int64!
+  "The time at which the change was committed. It never decreases from one change to the next."
+  at: Time!
+  "The kind of object that changed; null on SYNCED and PROGRESS."
+  kind: ChangeKind
+  "The reason for the change."
+  reason: String!
+  "The name of the caller or component that made the change."
+  actor: String!
+  "The id of the access key that made the change; empty if there was none."
+  actorKey: ID!
+  "The IP address from which the change was requested; empty if unknown."
+  actorAddr: String!
+  "The status before the change; empty if the object is new."
+  previousStatus: String!
+  "The status after the change."
+  status: String!
+  "Whether the object was deleted or no longer matches the filter. Delivered once."
+  left: Boolean!
+  "The node at this revision; null on SYNCED and PROGRESS."
+  node: Node
 }
 
-# --- instances -------------------------------------------------------------
+"A node and everything on it."
+input RegisterNodeInput {
+  "The name of the node: 1 to 63 letters, digits, dots, hyphens and underscores."
+  id: ID!
+  "The identity that the server issued at the first registration. Absent at the first registration."
+  uid: ID
+  """
+  A random secret that the agent stores. It identifies an agent that never received its uid because the response was
+  lost. The server stores only a hash.
+  """
+  birthToken: String = ""
+  "The hostname of the machine."
+  hostname: String!
+  "The IP address at which the server and other nodes reach the node."
+  addr: String!
+  "The port of the agent."
+  port: Int!
+  "Whether the agent accepts only TLS connections from the server."
+  secure: Boolean = false
+  "The purpose of the node."
+  role: NodeRole = COMPUTE
+  "The number of CPUs available to instances, at most 4,096."
+  cpuCount: Int!
+  "The memory available to instances, in MiB."
+  memoryMb: Int!
+  "The labels of the node."
+  labels: Map
+  "The number of starts of the agent; 1 at the first start."
+  incarnation: Int64!
+  "The version of the agent."
+  version: String = ""
+  "The boot id of the machine."
+  bootId: String = ""
+  "The images on the node, at most 256."
+  images: [String!]
+  "The names of the volumes on the node, at most 1,024."
+  volumes: [String!]
+  "The host directories that instances may mount, at most 64."
+  hostPaths: [String!]
+  "Whether the node can enforce disk limits of instances."
+  diskLimits: Boolean = false
+  "The features of the agent, at most 256. Absent: none."
+  features: [String!]
+  "The ` + "`" + `epoch` + "`" + ` of the assignments that the agent last applied."
+  epoch: String = ""
+  "The ` + "`" + `desiredRevision` + "`" + ` of the assignments that the agent last applied."
+  appliedRevision: Int64 = 0
+  "All instances on the node, at most 1,024."
+  instances: [InstanceReportInput!]
+  "The directories of those ` + "`" + `volumes` + "`" + ` that the agent could examine."
+  volumeDirectories: [VolumeDirectoryInput!]
+}
+
+"The result of ` + "`" + `registerNode` + "`" + `."
+type RegisterNodePayload {
+  "The node. The agent must store its uid."
+  node: Node
+  "The identity and settings of the server, including the heartbeat interval."
+  server: ServerInfo
+  "The reported machines that belong to terminated instances and have to be removed."
+  remove: [String!]!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"A heartbeat of a node."
+input HeartbeatInput {
+  "The uid of the node."
+  uid: ID!
+  "The incarnation that the agent registered with."
+  incarnation: Int64!
+  "The time of the heartbeat by the clock of the node, from which the server computes the clock skew."
+  sentAt: Time
+  "The last measured resource usage."
+  usage: UsageInput
+  "All current problems of the node, at most 300. The server clears conditions that are missing here."
+  conditions: [NodeConditionInput!]
+  "Whether the agent is stopping and this is its last heartbeat. The node can then be forgotten immediately."
+  stopping: Boolean = false
+}
+
+"A problem of a node, as its agent reports it."
+input NodeConditionInput {
+  "The code of the problem for programs, such as ` + "`" + `FORWARDING_DROPPED` + "`" + `."
+  code: String!
+  "The description of the problem for people. It must not change while the problem stays the same."
+  message: String!
+  "The command that repairs the problem, to be run on the node as root. Absent: none."
+  fix: String
+  "The id of the affected instance or service. Absent: the whole node."
+  object: String
+  "Whether the problem may be intended. A notice does not make the cluster DEGRADED."
+  notice: Boolean
+}
+
+"The measured resource usage of a node and of the machines on it."
+input UsageInput {
+  "CPU usage over the last few seconds, in percent of one core."
+  cpuPercent: Float!
+  "Memory usage in MiB."
+  memoryMb: Int!
+  "The usage of each machine, at most 300."
+  machines: [MachineUsageInput!]!
+}
+
+"The measured resource usage of a machine."
+input MachineUsageInput {
+  "The machine name."
+  machine: String!
+  "CPU usage over the last few seconds, in percent of one core."
+  cpuPercent: Float!
+  "Memory usage in MiB, including the page cache."
+  memoryMb: Int!
+  "The highest memory usage since the start of the machine, in MiB."
+  memoryPeakMb: Int
+  "The size of the machine's own disk without volumes, in MiB."
+  diskMb: Int
+  "The time at which ` + "`" + `diskMb` + "`" + ` was measured, by the clock of the node."
+  diskAt: Time
+}
+
+"The response to a heartbeat."
+type HeartbeatPayload {
+  "The time until the next heartbeat."
+  nextBeatIn: Duration!
+  "The opaque identity of the history that ` + "`" + `desiredRevision` + "`" + ` belongs to. The agent returns it in its reports."
+  epoch: String!
+  """
+  The last revision at which the assignments of the node changed. If it differs from the applied one, the agent
+  fetches ` + "`" + `assignments` + "`" + `.
+  """
+  desiredRevision: Int64!
+  """
+  The sequence of the last applied report; 0 if there was none since the server started or the node registered. If it
+  differs from the last accepted one, the agent reports again.
+  """
+  reportSequence: Int64!
+  "The tag of the node's peers. If it differs from the last fetched one, the agent fetches ` + "`" + `peers` + "`" + `."
+  peers: String!
+}
+
+"The node to cordon."
+input CordonNodeInput {
+  "The id or uid of the node."
+  id: ID!
+  "The reason, for people who look at the change later."
+  reason: String = ""
+}
+
+"The result of ` + "`" + `cordonNode` + "`" + `."
+type CordonNodePayload {
+  "The node."
+  node: Node
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The node to uncordon."
+input UncordonNodeInput {
+  "The id or uid of the node."
+  id: ID!
+}
+
+"The result of ` + "`" + `uncordonNode` + "`" + `."
+type UncordonNodePayload {
+  "The node."
+  node: Node
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The node to drain."
+input DrainNodeInput {
+  "The id or uid of the node."
+  id: ID!
+  "How long instances may continue to run before they are stopped; ` + "`" + `0s` + "`" + ` stops them immediately. Absent: no deadline."
+  deadline: Duration
+  "The reason, for people who look at the change later."
+  reason: String = ""
+}
+
+"The result of ` + "`" + `drainNode` + "`" + `."
+type DrainNodePayload {
+  "The node."
+  node: Node
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The labels of a node to set and remove."
+input LabelNodeInput {
+  "The id or uid of the node."
+  id: ID!
+  "The labels to set."
+  set: Map
+  "The names of the labels to remove."
+  remove: [String!]
+}
+
+"The result of ` + "`" + `labelNode` + "`" + `."
+type LabelNodePayload {
+  "The node."
+  node: Node
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The node to remove."
+input RemoveNodeInput {
+  "The id or uid of the node."
+  id: ID!
+  """
+  Whether to drain the replicas of a HEALTHY node first. The node is then removed later, unless it is uncordoned. Fails
+  with CONFLICT if a replica cannot move.
+  """
+  moveReplicas: Boolean
+}
+
+"The result of ` + "`" + `removeNode` + "`" + `."
+type RemoveNodePayload {
+  "The last state of the node."
+  node: Node
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The node to forget."
+input ForgetNodeInput {
+  "The id or uid of the node."
+  id: ID!
+}
+
+"The result of ` + "`" + `forgetNode` + "`" + `."
+type ForgetNodePayload {
+  """
+  The last state of the node; null if the machine had joined but never registered, so that only its access keys
+  existed.
+  """
+  node: Node
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"What a drain would do with an instance."
+type Move {
+  "The id of the instance."
+  instance: ID!
+  "The name of the instance."
+  name: String!
+  "Its app, as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `; empty if it is no replica."
+  app: String!
+  "What would happen to it."
+  action: MoveAction!
+  "The node of its replacement; empty if it stays."
+  node: ID!
+  "For STAY: why it cannot move."
+  reason: String!
+}
+
+"The effect of a drain on an instance."
+enum MoveAction {
+  "A replacement is healthy and published before the replica ends."
+  MOVE
+  "The replica ends before its replacement starts."
+  STOP_FIRST
+  "The instance runs until it ends, or until the deadline of the drain."
+  STAY
+}
+
+# --- instances ----------------------------------------------------------------
 
 "The size of an instance."
 enum InstanceType {
@@ -10999,193 +11367,6 @@ type InstanceEdge {
   node: Instance!
 }
 
-# --- changes ---------------------------------------------------------------
-
-"The kind of object that changed."
-enum ChangeKind {
-  "A node."
-  NODE
-  "An instance."
-  INSTANCE
-  "A condition of the cluster."
-  CLUSTER
-  "A service."
-  SERVICE
-  "An entry of the discovery feed. Not in ` + "`" + `healthChanges` + "`" + `."
-  REGISTRATION
-  "An image of the server. Not in ` + "`" + `healthChanges` + "`" + `."
-  IMAGE
-  "An app. In ` + "`" + `healthChanges` + "`" + ` only if ` + "`" + `filter.kinds` + "`" + ` contains it."
-  APP
-  "A release of an app. Not in ` + "`" + `healthChanges` + "`" + `."
-  RELEASE
-  "A ` + "`" + `VolumeRecord` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
-  VOLUME
-  "A ` + "`" + `VolumeJob` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
-  VOLUME_JOB
-}
-
-"The type of an event in a subscription."
-enum EventType {
-  "The current state of an object, before SYNCED. It has no cursor."
-  PRESENT
-  "The end of the current state or of the missed changes. Its cursor is the first one to resume from."
-  SYNCED
-  "A change from the change log."
-  CHANGE
-  "A newer cursor without a change, sent after a period without events."
-  PROGRESS
-}
-
-"An entry of the change log."
-type Change {
-  "The position in the change log."
-  revision: Int64!
-  "The cursor with which to continue after this change."
-  cursor: Cursor!
-  "The time at which the change was committed. It never decreases from one change to the next."
-  at: Time!
-  "The kind of object that changed."
-  kind: ChangeKind!
-  """
-  The id of the object: an instance or service id, the uid of a node, the name of a cluster condition, or ` + "`" + `image/` + "`" + ` and
-  the name of an image.
-  """
-  objectId: ID!
-  "The reason for the change."
-  reason: String!
-  "The name of the caller or component that made the change."
-  actor: String!
-  "The id of the access key that made the change; empty if there was none."
-  actorKey: ID!
-  "The IP address from which the change was requested; empty if unknown."
-  actorAddr: String!
-  "The status before the change; empty if the object is new."
-  previousStatus: String!
-  "The status after the change."
-  status: String!
-  "The revision of the previous change of the object; 0 if the object is new."
-  previousRevision: Int64!
-  "Whether this change removed the object from the registry."
-  deleted: Boolean!
-  "The node at this revision; null for other kinds."
-  node: Node
-  "The instance at this revision; null for other kinds."
-  instance: Instance
-  "The service at this revision; null for other kinds."
-  service: Service
-  "The cluster condition at this revision; null for other kinds."
-  condition: Condition
-  "The image at this revision; null for other kinds."
-  image: Image
-  "The app at this revision; null for other kinds."
-  app: App
-  "The release at this revision; null for other kinds."
-  release: Release
-  "The name of the object for people; for a node, its id instead of its uid."
-  objectName: String!
-}
-
-"A page of the change log."
-type ChangeConnection {
-  "The results with their cursors."
-  edges: [ChangeEdge!]!
-  "The position of this page in the list."
-  pageInfo: PageInfo!
-  "The oldest cursor from which a client can resume."
-  oldest: Cursor!
-}
-
-"A change with its cursor."
-type ChangeEdge {
-  "The cursor of this change: pass it as ` + "`" + `since` + "`" + ` to continue after it."
-  cursor: Cursor!
-  "The change."
-  node: Change!
-}
-
-"Selects changes that match every given field."
-input HealthFilter {
-  "Match any of these kinds."
-  kinds: [ChangeKind!]
-  "Match this node and its instances: its id or uid."
-  nodeId: ID
-  "Match this instance, its services and its node."
-  instanceId: ID
-  "Match this service, its instance and its node."
-  serviceId: ID
-}
-
-"An event of ` + "`" + `healthChanges` + "`" + `."
-type HealthChange {
-  "The type of the event."
-  type: EventType!
-  "The cursor with which to resume after this event; null on PRESENT."
-  cursor: Cursor
-  "The position in the change log."
-  revision: Int64!
-  "The time at which the change was committed. It never decreases from one change to the next."
-  at: Time!
-  "The kind of object that changed; null on SYNCED and PROGRESS."
-  kind: ChangeKind
-  "The id of the object: an instance or service id, the uid of a node, or the name of a cluster condition."
-  objectId: ID
-  "The reason for the change."
-  reason: String!
-  "The name of the caller or component that made the change."
-  actor: String!
-  "The id of the access key that made the change; empty if there was none."
-  actorKey: ID!
-  "The IP address from which the change was requested; empty if unknown."
-  actorAddr: String!
-  "The status before the change; empty if the object is new."
-  previousStatus: String!
-  "The status after the change."
-  status: String!
-  "Whether the object was deleted or no longer matches the filter. Delivered once."
-  left: Boolean!
-  "The node at this revision; null for other kinds."
-  node: Node
-  "The instance at this revision; null for other kinds."
-  instance: Instance
-  "The service at this revision; null for other kinds."
-  service: Service
-  "The cluster condition at this revision; null for other kinds."
-  condition: Condition
-  "The app at this revision; null for other kinds."
-  app: App
-}
-
-"An event of ` + "`" + `nodeChanges` + "`" + `."
-type NodeChange {
-  "The type of the event."
-  type: EventType!
-  "The cursor with which to resume after this event; null on PRESENT."
-  cursor: Cursor
-  "The position in the change log."
-  revision: Int64!
-  "The time at which the change was committed. It never decreases from one change to the next."
-  at: Time!
-  "The kind of object that changed; null on SYNCED and PROGRESS."
-  kind: ChangeKind
-  "The reason for the change."
-  reason: String!
-  "The name of the caller or component that made the change."
-  actor: String!
-  "The id of the access key that made the change; empty if there was none."
-  actorKey: ID!
-  "The IP address from which the change was requested; empty if unknown."
-  actorAddr: String!
-  "The status before the change; empty if the object is new."
-  previousStatus: String!
-  "The status after the change."
-  status: String!
-  "Whether the object was deleted or no longer matches the filter. Delivered once."
-  left: Boolean!
-  "The node at this revision; null on SYNCED and PROGRESS."
-  node: Node
-}
-
 "An event of ` + "`" + `instanceChanges` + "`" + `."
 type InstanceChange {
   "The type of the event."
@@ -11216,6 +11397,176 @@ type InstanceChange {
   instance: Instance
 }
 
+"A piece of the output of an instance or a service."
+type LogPiece {
+  "The output. Invalid UTF-8 is replaced with U+FFFD."
+  text: String!
+  "The position after this piece: pass it as ` + "`" + `after` + "`" + ` to resume from there."
+  place: String!
+  "The start of the instance or service that wrote the output."
+  generation: Int64!
+  "The number of bytes that this start had written before this piece."
+  offset: Int64!
+  "The number of bytes before this piece that are no longer retained and were not delivered."
+  skipped: Int64!
+  """
+  Whether output of earlier starts may be missing before this piece, because the node deleted it before it was read.
+  ` + "`" + `skipped` + "`" + ` does not count it.
+  """
+  incomplete: Boolean!
+  "Whether this is the last piece."
+  end: Boolean!
+}
+
+"The labels of an instance to set and remove."
+input LabelInstanceInput {
+  "The id or name of the instance."
+  id: ID!
+  "The labels to set."
+  set: Map
+  "The names of the labels to remove."
+  remove: [String!]
+}
+
+"The result of ` + "`" + `labelInstance` + "`" + `."
+type LabelInstancePayload {
+  "The instance."
+  instance: Instance
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The settings of an instance to launch."
+input LaunchInstanceInput {
+  "The size of the instance. Required unless both ` + "`" + `cpuLimit` + "`" + ` and ` + "`" + `memLimitMb` + "`" + ` are set."
+  type: InstanceType
+  "The CPU limit in percent of one core, at least 5; 0 (the default) for that of ` + "`" + `type` + "`" + `."
+  cpuLimit: Int = 0
+  "The memory limit in MiB, at least 32; 0 (the default) for that of ` + "`" + `type` + "`" + `."
+  memLimitMb: Int = 0
+  "The name of the instance: 1 to 63 letters, digits, dots, hyphens and underscores. Its id by default."
+  name: String = ""
+  """
+  The image to create the instance from: an image of the server or, if there is none of this name, a local image of a
+  node, or else a reference to pull, such as ` + "`" + `nginx` + "`" + ` or ` + "`" + `registry.example/acme/web:1.4` + "`" + `. If the pull takes more than
+  3 s, it continues, and the call fails with UNAVAILABLE and the extension ` + "`" + `pulling` + "`" + `: repeat it. ` + "`" + `minimal` + "`" + ` by default.
+  """
+  image: String = "minimal"
+  """
+  The command to run, at most 256 words and 32 KiB. Absent: the init of the image, or a process that only waits if it
+  has none. With an OCI image, it replaces the image's command and follows its entrypoint.
+  """
+  command: [String!]
+  "The environment variables, at most 64 and 32 KiB. No query returns their values."
+  env: Map
+  "The labels of the instance."
+  labels: Map
+  "Labels that the node must have."
+  nodeSelector: Map
+  "The volumes and host directories to mount, at most 16. The instance is placed on the node that stores its volumes."
+  volumes: [VolumeMountInput!]
+  """
+  The limit of the instance's own disk without volumes, in MiB, from 32 to 16,777,216. Writes beyond it fail as on a
+  full disk. 0 (the default) for no limit.
+  """
+  diskLimitMb: Int = 0
+  "The node to place the instance on: its id or uid."
+  nodeId: ID
+  "Whether the instance waits as PENDING if no node fits now. Otherwise the launch fails with NO_CAPACITY."
+  queue: Boolean = false
+  "How long the instance may wait as PENDING before it becomes FAILED. Absent: no limit."
+  queueTimeout: Duration
+  """
+  An idempotency key of at most 128 bytes: within 24 hours, a repeated request with the same key and input returns the
+  same object.
+  """
+  requestId: String = ""
+  "The entrypoint that replaces that of an OCI image, and its command. ` + "`" + `[\"\"]` + "`" + ` is none."
+  entrypoint: [String!]
+  "Linux capabilities to add, such as ` + "`" + `NET_ADMIN` + "`" + `."
+  capabilities: [String!]
+}
+
+"The result of ` + "`" + `launchInstance` + "`" + `."
+type LaunchInstancePayload {
+  "The instance."
+  instance: Instance
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The instance to start."
+input StartInstanceInput {
+  "The id or name of the instance."
+  id: ID!
+}
+
+"The result of ` + "`" + `startInstance` + "`" + `."
+type StartInstancePayload {
+  "The instance."
+  instance: Instance
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The instance to stop."
+input StopInstanceInput {
+  "The id or name of the instance."
+  id: ID!
+}
+
+"The result of ` + "`" + `stopInstance` + "`" + `."
+type StopInstancePayload {
+  "The instance."
+  instance: Instance
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The instance to restart."
+input RestartInstanceInput {
+  "The id or name of the instance."
+  id: ID!
+}
+
+"The result of ` + "`" + `restartInstance` + "`" + `."
+type RestartInstancePayload {
+  "The instance."
+  instance: Instance
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The instance to adopt."
+input AdoptInstanceInput {
+  "The id or name of the instance."
+  id: ID!
+}
+
+"The result of ` + "`" + `adoptInstance` + "`" + `."
+type AdoptInstancePayload {
+  "The instance."
+  instance: Instance
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The instance to terminate."
+input TerminateInstanceInput {
+  "The id or name of the instance."
+  id: ID!
+}
+
+"The result of ` + "`" + `terminateInstance` + "`" + `."
+type TerminateInstancePayload {
+  "The instance."
+  instance: Instance
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+# --- services -----------------------------------------------------------------
+
 "An event of ` + "`" + `serviceChanges` + "`" + `."
 type ServiceChange {
   "The type of the event."
@@ -11245,8 +11596,6 @@ type ServiceChange {
   "The service at this revision; null on SYNCED and PROGRESS."
   service: Service
 }
-
-# --- services ----------------------------------------------------------------
 
 "The status of a service, as its node or the server observed it."
 enum ServiceStatus {
@@ -11392,6 +11741,8 @@ type Service {
   replica: Replica
   "Explains the present state of the service, and what to do about it."
   why: Why!
+  "Further settings that the node applies."
+  runtime: Runtime!
 }
 
 "The protocol of a published port."
@@ -11595,6 +11946,18 @@ input RestartPolicyInput {
   onCheck: Boolean = false
 }
 
+"Settings of a service or an app that its node applies. A field is null if it has its default."
+type Runtime {
+  "The time between the stop signal and the kill."
+  stopGrace: Duration
+}
+
+"Settings of a service or an app that its node applies. A node whose agent is too old for a field is not chosen."
+input RuntimeInput {
+  "The time between the stop signal and the kill, up to 1h. The default is the agent's --stop-grace (10s)."
+  stopGrace: Duration
+}
+
 "An entry that a service has in the discovery feed while it is stable."
 type RegistrationSpec {
   "The cluster name of the entry."
@@ -11768,6 +12131,8 @@ input DeployServiceInput {
   stopSignal: String = ""
   "Whether to ignore the health check of an OCI image."
   skipImageCheck: Boolean = false
+  "Further settings that the node applies."
+  runtime: RuntimeInput
 }
 
 "The result of ` + "`" + `deployService` + "`" + `."
@@ -11888,7 +12253,164 @@ type ReportCheckPayload {
   service: Service
 }
 
-# --- apps --------------------------------------------------------------------
+# --- changes ------------------------------------------------------------------
+
+"The kind of object that changed."
+enum ChangeKind {
+  "A node."
+  NODE
+  "An instance."
+  INSTANCE
+  "A condition of the cluster."
+  CLUSTER
+  "A service."
+  SERVICE
+  "An entry of the discovery feed. Not in ` + "`" + `healthChanges` + "`" + `."
+  REGISTRATION
+  "An image of the server. Not in ` + "`" + `healthChanges` + "`" + `."
+  IMAGE
+  "An app. In ` + "`" + `healthChanges` + "`" + ` only if ` + "`" + `filter.kinds` + "`" + ` contains it."
+  APP
+  "A release of an app. Not in ` + "`" + `healthChanges` + "`" + `."
+  RELEASE
+  "A ` + "`" + `VolumeRecord` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  VOLUME
+  "A ` + "`" + `VolumeJob` + "`" + `. Not in ` + "`" + `healthChanges` + "`" + `."
+  VOLUME_JOB
+}
+
+"The type of an event in a subscription."
+enum EventType {
+  "The current state of an object, before SYNCED. It has no cursor."
+  PRESENT
+  "The end of the current state or of the missed changes. Its cursor is the first one to resume from."
+  SYNCED
+  "A change from the change log."
+  CHANGE
+  "A newer cursor without a change, sent after a period without events."
+  PROGRESS
+}
+
+"An entry of the change log."
+type Change {
+  "The position in the change log."
+  revision: Int64!
+  "The cursor with which to continue after this change."
+  cursor: Cursor!
+  "The time at which the change was committed. It never decreases from one change to the next."
+  at: Time!
+  "The kind of object that changed."
+  kind: ChangeKind!
+  """
+  The id of the object: an instance or service id, the uid of a node, the name of a cluster condition, or ` + "`" + `image/` + "`" + ` and
+  the name of an image.
+  """
+  objectId: ID!
+  "The reason for the change."
+  reason: String!
+  "The name of the caller or component that made the change."
+  actor: String!
+  "The id of the access key that made the change; empty if there was none."
+  actorKey: ID!
+  "The IP address from which the change was requested; empty if unknown."
+  actorAddr: String!
+  "The status before the change; empty if the object is new."
+  previousStatus: String!
+  "The status after the change."
+  status: String!
+  "The revision of the previous change of the object; 0 if the object is new."
+  previousRevision: Int64!
+  "Whether this change removed the object from the registry."
+  deleted: Boolean!
+  "The node at this revision; null for other kinds."
+  node: Node
+  "The instance at this revision; null for other kinds."
+  instance: Instance
+  "The service at this revision; null for other kinds."
+  service: Service
+  "The cluster condition at this revision; null for other kinds."
+  condition: Condition
+  "The image at this revision; null for other kinds."
+  image: Image
+  "The app at this revision; null for other kinds."
+  app: App
+  "The release at this revision; null for other kinds."
+  release: Release
+  "The name of the object for people; for a node, its id instead of its uid."
+  objectName: String!
+}
+
+"A page of the change log."
+type ChangeConnection {
+  "The results with their cursors."
+  edges: [ChangeEdge!]!
+  "The position of this page in the list."
+  pageInfo: PageInfo!
+  "The oldest cursor from which a client can resume."
+  oldest: Cursor!
+}
+
+"A change with its cursor."
+type ChangeEdge {
+  "The cursor of this change: pass it as ` + "`" + `since` + "`" + ` to continue after it."
+  cursor: Cursor!
+  "The change."
+  node: Change!
+}
+
+"Selects changes that match every given field."
+input HealthFilter {
+  "Match any of these kinds."
+  kinds: [ChangeKind!]
+  "Match this node and its instances: its id or uid."
+  nodeId: ID
+  "Match this instance, its services and its node."
+  instanceId: ID
+  "Match this service, its instance and its node."
+  serviceId: ID
+}
+
+"An event of ` + "`" + `healthChanges` + "`" + `."
+type HealthChange {
+  "The type of the event."
+  type: EventType!
+  "The cursor with which to resume after this event; null on PRESENT."
+  cursor: Cursor
+  "The position in the change log."
+  revision: Int64!
+  "The time at which the change was committed. It never decreases from one change to the next."
+  at: Time!
+  "The kind of object that changed; null on SYNCED and PROGRESS."
+  kind: ChangeKind
+  "The id of the object: an instance or service id, the uid of a node, or the name of a cluster condition."
+  objectId: ID
+  "The reason for the change."
+  reason: String!
+  "The name of the caller or component that made the change."
+  actor: String!
+  "The id of the access key that made the change; empty if there was none."
+  actorKey: ID!
+  "The IP address from which the change was requested; empty if unknown."
+  actorAddr: String!
+  "The status before the change; empty if the object is new."
+  previousStatus: String!
+  "The status after the change."
+  status: String!
+  "Whether the object was deleted or no longer matches the filter. Delivered once."
+  left: Boolean!
+  "The node at this revision; null for other kinds."
+  node: Node
+  "The instance at this revision; null for other kinds."
+  instance: Instance
+  "The service at this revision; null for other kinds."
+  service: Service
+  "The cluster condition at this revision; null for other kinds."
+  condition: Condition
+  "The app at this revision; null for other kinds."
+  app: App
+}
+
+# --- apps ---------------------------------------------------------------------
 
 "The observed status of an app."
 enum AppStatus {
@@ -12088,6 +12610,8 @@ type ReleaseSpec {
   stableFor: Duration!
   "How long a replica continues to run after it was withdrawn."
   drainFor: Duration!
+  "Further settings that the node applies."
+  runtime: Runtime!
 }
 
 "Selects apps that match every given field."
@@ -12278,6 +12802,8 @@ input DeployAppInput {
   temporaryVolumes: [String!]
   "The codes of the warnings to omit from the plan and the result of this request."
   acknowledge: [String!]
+  "Further settings that the node applies. Fields that you omit keep their values; ` + "`" + `reset` + "`" + ` takes their names."
+  runtime: RuntimeInput
 }
 
 "A setting that a deployment changes."
@@ -12365,8 +12891,8 @@ enum VolumeUse {
 "An effect of a request that its sender may not expect. The request is carried out nevertheless."
 type Warning {
   """
-  Identifies the effect: ` + "`" + `VOLUME_SHARED` + "`" + `, ` + "`" + `VOLUME_LEFT_BEHIND` + "`" + `, ` + "`" + `VOLUME_HIDDEN` + "`" + `, ` + "`" + `VOLUME_NOT_MIGRATED` + "`" + ` or
-  ` + "`" + `VOLUME_AT_TMP` + "`" + `. Later versions may add codes.
+  Identifies the effect: ` + "`" + `VOLUME_SHARED` + "`" + `, ` + "`" + `VOLUME_LEFT_BEHIND` + "`" + `, ` + "`" + `VOLUME_HIDDEN` + "`" + `, ` + "`" + `VOLUME_NOT_MIGRATED` + "`" + `,
+  ` + "`" + `VOLUME_NOT_BACKED_UP` + "`" + ` or ` + "`" + `VOLUME_AT_TMP` + "`" + `. Later versions may add codes.
   """
   code: String!
   "The effect, for people."
@@ -12535,7 +13061,7 @@ type ResumeRolloutPayload {
   revision: Int64!
 }
 
-# --- the discovery feed ------------------------------------------------------
+# --- the discovery feed -------------------------------------------------------
 
 "The status of an entry in the discovery feed."
 enum EntryStatus {
@@ -12714,30 +13240,7 @@ type DeregisterPayload {
   revision: Int64!
 }
 
-# --- logs ------------------------------------------------------------------
-
-"A piece of the output of an instance or a service."
-type LogPiece {
-  "The output. Invalid UTF-8 is replaced with U+FFFD."
-  text: String!
-  "The position after this piece: pass it as ` + "`" + `after` + "`" + ` to resume from there."
-  place: String!
-  "The start of the instance or service that wrote the output."
-  generation: Int64!
-  "The number of bytes that this start had written before this piece."
-  offset: Int64!
-  "The number of bytes before this piece that are no longer retained and were not delivered."
-  skipped: Int64!
-  """
-  Whether output of earlier starts may be missing before this piece, because the node deleted it before it was read.
-  ` + "`" + `skipped` + "`" + ` does not count it.
-  """
-  incomplete: Boolean!
-  "Whether this is the last piece."
-  end: Boolean!
-}
-
-# --- images ----------------------------------------------------------------
+# --- images -------------------------------------------------------------------
 
 "A base image that the server stores. Nodes download it when they need it."
 type Image {
@@ -12929,7 +13432,23 @@ type ImageEdge {
   node: Image!
 }
 
-# --- volumes ---------------------------------------------------------------
+"The image to remove."
+input RemoveImageInput {
+  "The name of the image."
+  name: String!
+}
+
+"The result of ` + "`" + `removeImage` + "`" + `."
+type RemoveImagePayload {
+  "The last state of the image."
+  image: Image
+  "The number of instances of the image that are not terminated. Its archive is retained until there are none."
+  usedBy: Int!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+# --- volumes and their backups ------------------------------------------------
 
 "A volume or a host directory that is mounted into an instance."
 type VolumeMount {
@@ -13026,6 +13545,8 @@ input AcceptVolumeInput {
   name: String!
   "The id or uid of the node. Needed only if several nodes have a directory of this name."
   nodeId: ID
+  "Whether to accept a directory without files, so that apps start without their data."
+  empty: Boolean! = false
 }
 
 "The result of ` + "`" + `acceptVolume` + "`" + `."
@@ -13046,36 +13567,339 @@ enum VolumeStatus {
   REPLACED
 }
 
-"A directory in the place of a volume, as its agent observes it."
-input VolumeDirectoryInput {
+"The input of ` + "`" + `backUpVolume` + "`" + `."
+input BackUpVolumeInput {
   "The name of the volume."
   name: String!
-  "The id that is stored with the directory; empty for none."
-  id: String!
-  "Whether it has neither an id nor files."
-  empty: Boolean!
-  "Its disk usage in bytes; absent until it is measured."
-  size: Int64
 }
 
-"Tells a node which directory is a volume."
-type VolumeAssignment {
+"The result of ` + "`" + `backUpVolume` + "`" + `."
+type BackUpVolumePayload {
+  "The job."
+  job: VolumeJob
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `restoreVolume` + "`" + `."
+input RestoreVolumeInput {
   "The name of the volume."
   name: String!
-  """
-  The id that the directory must have. If it is empty, the node gives the directory an id and reports it. No instance
-  starts with the volume until the assignments have that id.
-  """
-  id: String!
-  "Whether the node may create the directory."
-  new: Boolean!
-  "Whether the node may give an id to an empty directory."
-  mayBeEmpty: Boolean!
-  "Whether a restore or recovery has given the directory up, so that no instance may start with it."
-  superseded: Boolean!
+  "The id of the backup; the newest if absent."
+  backup: String
+  "The name of the restored volume; ` + "`" + `name` + "`" + ` if absent."
+  as: String
+  "The id or uid of its node; default the node of the volume if that is HEALTHY, else any."
+  nodeId: ID
+  "Whether to leave out the volumes that were backed up together with it. ` + "`" + `as` + "`" + ` implies this."
+  alone: Boolean
 }
 
-# --- cluster ---------------------------------------------------------------
+"The result of ` + "`" + `restoreVolume` + "`" + `."
+type RestoreVolumePayload {
+  "The job."
+  job: VolumeJob
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The result of ` + "`" + `verifyVolumeBackup` + "`" + `."
+type VerifyVolumeBackupPayload {
+  "The job."
+  job: VolumeJob
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `scanVolumeBackups` + "`" + `."
+input ScanVolumeBackupsInput {
+  "The name of the volume."
+  name: String!
+}
+
+"The result of ` + "`" + `scanVolumeBackups` + "`" + `."
+type ScanVolumeBackupsPayload {
+  "The job."
+  job: VolumeJob
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `cancelVolumeJob` + "`" + `."
+input CancelVolumeJobInput {
+  "The id of the job."
+  id: ID!
+}
+
+"The result of ` + "`" + `cancelVolumeJob` + "`" + `."
+type CancelVolumeJobPayload {
+  "The job."
+  job: VolumeJob
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `scheduleVolumeBackups` + "`" + `."
+input ScheduleVolumeBackupsInput {
+  "The name of the volume."
+  name: String!
+  "The interval, at least 10s; 0s for no schedule."
+  every: Duration!
+}
+
+"The result of ` + "`" + `scheduleVolumeBackups` + "`" + `."
+type ScheduleVolumeBackupsPayload {
+  "The record of the volume; null if it has neither a schedule nor backups."
+  record: VolumeRecord
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `recoverApp` + "`" + `."
+input RecoverAppInput {
+  "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+  id: ID!
+  "The id of a backup, which also selects those made together with it; the newest if absent."
+  backup: String
+  "The id or uid of the new node; default any that fits."
+  nodeId: ID
+  "Whether to start with empty volumes instead of backups."
+  empty: Boolean
+}
+
+"The result of ` + "`" + `recoverApp` + "`" + `."
+type RecoverAppPayload {
+  "The app."
+  app: App
+  "The restores for which the replicas wait."
+  jobs: [VolumeJob!]!
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `setVolumeBackupKey` + "`" + `."
+input SetVolumeBackupKeyInput {
+  "The key of existing backups, 12 to 256 bytes; if absent, the server creates one."
+  key: String
+  "Whether to replace another key, without which its backups cannot be read."
+  replace: Boolean
+}
+
+"The result of ` + "`" + `setVolumeBackupKey` + "`" + `."
+type SetVolumeBackupKeyPayload {
+  "The key. Without it, nobody can read the backups: store it outside of the cluster."
+  key: String
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"The input of ` + "`" + `revealVolumeBackupKey` + "`" + `."
+input RevealVolumeBackupKeyInput {
+  "Why the key is needed, for the audit."
+  reason: String
+}
+
+"The result of ` + "`" + `revealVolumeBackupKey` + "`" + `."
+type RevealVolumeBackupKeyPayload {
+  "The key. Without it, nobody can read the backups: store it outside of the cluster."
+  key: String
+  "The revision at which the change was committed."
+  revision: Int64!
+}
+
+"How volumes are backed up; see ` + "`" + `DeployAppInput` + "`" + `."
+type BackupPolicy {
+  "The interval between backups; 0s for no schedule."
+  every: Duration!
+  "The number of the newest backups to retain."
+  keep: Int!
+  "The number of days whose last backup is retained too."
+  keepDays: Int!
+  "The longest time for which writers are paused; 0s for never."
+  pause: Duration!
+  "The command that runs before each backup; empty for none."
+  before: [String!]!
+  "The command that runs after each backup; empty for none."
+  after: [String!]!
+  "The interval between test restores of scheduled backups; 0s for none."
+  verifyEvery: Duration!
+}
+
+"What the server knows of a volume that belongs to an app or has backups. It outlasts the volume and its node."
+type VolumeRecord {
+  "The name of the volume."
+  name: String!
+  "The app whose policy applies, as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `; empty for none."
+  app: String!
+  "The interval between backups; 0s for no schedule."
+  every: Duration!
+  "The backups as the last job has found them, newest first."
+  backups: [VolumeBackup!]!
+  "The time at which the last backup was started; null for never."
+  attemptedAt: Time
+  "Why the last backup has failed, or why none can be started; empty otherwise."
+  failure: String!
+  "The result of the last test restore; null for none."
+  verification: Verification
+  "The copies that restores have replaced, until they are removed."
+  kept: [KeptVolume!]!
+  "The revision of its last change."
+  revision: Int64!
+  "The id of the volume that its app must have; empty if unknown."
+  volumeId: String!
+  "The app that used the volume first, which may have been removed since; empty for none."
+  owner: String!
+  "The time for which the last backup has paused the writers."
+  paused: Duration!
+}
+
+"A backup of a volume."
+type VolumeBackup {
+  "The first 8 digits of the id of restic's snapshot."
+  id: String!
+  "The time of the data: the backup has everything that was written before."
+  at: Time!
+  "The size of the files in bytes; 0 if unknown."
+  size: Int64!
+  "The id of the volume that was backed up; empty if unknown."
+  volumeId: String!
+}
+
+"A volume that a restore has replaced. It may have data that is newer than the backup."
+type KeptVolume {
+  "Its new name."
+  name: String!
+  "The id of its node."
+  node: ID!
+}
+
+"The result of a test restore."
+type Verification {
+  "Whether it has succeeded."
+  restorable: Boolean!
+  "Whether a replica of the app has passed its checks with the data."
+  checked: Boolean!
+  "The id of the backup; empty if none was reached."
+  backup: String!
+  "The time of that backup."
+  dataAt: Time
+  "The time at which the test ended."
+  at: Time!
+  "How long the restore and the checks took."
+  took: Duration!
+  "Why it has failed."
+  reason: String!
+}
+
+"Work on volumes of one node. It continues after a restart of the server or the agent."
+type VolumeJob {
+  "The id of the job, such as ` + "`" + `job-1` + "`" + `; never reused."
+  id: ID!
+  "Its purpose."
+  kind: VolumeJobKind!
+  "The status."
+  status: VolumeJobStatus!
+  "What it does, or why it has failed."
+  statusReason: String!
+  "The id of its node."
+  node: ID!
+  "The id of the app whose volumes these are; empty for none."
+  appId: ID!
+  "The volumes."
+  volumes: [JobVolume!]!
+  "How long a backup has paused the instances."
+  paused: Duration!
+  "The time of its creation."
+  createdAt: Time!
+  "The time at which it stopped waiting."
+  startedAt: Time
+  "The time at which it succeeded or failed."
+  endedAt: Time
+  "The revision of its last change."
+  revision: Int64!
+}
+
+"A volume in a job."
+type JobVolume {
+  "The name of the volume."
+  name: String!
+  "The id of the backup that was requested, created or restored; empty until it is known."
+  backup: String!
+  "The time of that backup, once it is known."
+  dataAt: Time
+  "The name under which it is restored."
+  as: String!
+  "The new name of a volume that has the name ` + "`" + `as` + "`" + `."
+  keptAs: String!
+  "The volume into which the backup is downloaded."
+  temporary: String!
+  "The id of the volume to back up or set aside; empty if it has none. The job leaves other directories alone."
+  volumeId: String!
+}
+
+"The purpose of a job."
+enum VolumeJobKind {
+  "It backs volumes up, and deletes the backups that are not retained."
+  BACKUP
+  "It restores backups as volumes."
+  RESTORE
+  "It restores backups into temporary volumes, and runs the app's checks with them."
+  VERIFY
+  "It reads the list of backups from the repository."
+  SCAN
+  "It renames a volume that was restored on another node, however long its own node stays away."
+  SET_ASIDE
+}
+
+"The status of a job."
+enum VolumeJobStatus {
+  "An earlier job uses the same repository."
+  WAITING
+  "Its node works on it."
+  RUNNING
+  "It is done."
+  SUCCEEDED
+  "It has failed or was cancelled."
+  FAILED
+}
+
+"A page of records."
+type VolumeRecordConnection {
+  "The records with their cursors."
+  edges: [VolumeRecordEdge!]!
+  "The position of the page."
+  pageInfo: PageInfo!
+  "The number of all records."
+  totalCount: Int!
+}
+
+"A record with its cursor."
+type VolumeRecordEdge {
+  "The value for ` + "`" + `after` + "`" + ` to continue behind it."
+  cursor: String!
+  "The record."
+  node: VolumeRecord!
+}
+
+"A page of jobs."
+type VolumeJobConnection {
+  "The jobs with their cursors."
+  edges: [VolumeJobEdge!]!
+  "The position of the page."
+  pageInfo: PageInfo!
+  "The number of all jobs."
+  totalCount: Int!
+}
+
+"A job with its cursor."
+type VolumeJobEdge {
+  "The value for ` + "`" + `after` + "`" + ` to continue behind it."
+  cursor: String!
+  "The job."
+  node: VolumeJob!
+}
+
+# --- the cluster and its servers ----------------------------------------------
 
 "The overall health of the cluster."
 enum HealthStatus {
@@ -13217,25 +14041,6 @@ type Brake {
   releasesAt: Time
 }
 
-"The observations that explain why an object is not healthy."
-type Evidence {
-  "The explanation for people."
-  reason: String!
-  "The time of the last message from the node."
-  lastBeat: Time
-  "The time since the last message."
-  silence: Duration
-  "The number of heartbeats that were missed since then."
-  missedBeats: Int
-  """
-  The difference between the clock of the node and that of the server at the last heartbeat; positive if the node was
-  ahead.
-  """
-  clockSkew: Duration
-  "The exit code of the instance or service."
-  exitCode: Int
-}
-
 "The version and settings of the server, and the range of its change log."
 type ServerInfo {
   "The version of the server."
@@ -13262,638 +14067,6 @@ type ServerInfo {
   pruneAfter: Duration!
 }
 
-# --- inputs and payloads ---------------------------------------------------
-
-"A node and everything on it."
-input RegisterNodeInput {
-  "The name of the node: 1 to 63 letters, digits, dots, hyphens and underscores."
-  id: ID!
-  "The identity that the server issued at the first registration. Absent at the first registration."
-  uid: ID
-  """
-  A random secret that the agent stores. It identifies an agent that never received its uid because the response was
-  lost. The server stores only a hash.
-  """
-  birthToken: String = ""
-  "The hostname of the machine."
-  hostname: String!
-  "The IP address at which the server and other nodes reach the node."
-  addr: String!
-  "The port of the agent."
-  port: Int!
-  "Whether the agent accepts only TLS connections from the server."
-  secure: Boolean = false
-  "The purpose of the node."
-  role: NodeRole = COMPUTE
-  "The number of CPUs available to instances, at most 4,096."
-  cpuCount: Int!
-  "The memory available to instances, in MiB."
-  memoryMb: Int!
-  "The labels of the node."
-  labels: Map
-  "The number of starts of the agent; 1 at the first start."
-  incarnation: Int64!
-  "The version of the agent."
-  version: String = ""
-  "The boot id of the machine."
-  bootId: String = ""
-  "The images on the node, at most 256."
-  images: [String!]
-  "The names of the volumes on the node, at most 1,024."
-  volumes: [String!]
-  "The host directories that instances may mount, at most 64."
-  hostPaths: [String!]
-  "Whether the node can enforce disk limits of instances."
-  diskLimits: Boolean = false
-  "The features of the agent, at most 256. Absent: none."
-  features: [String!]
-  "The ` + "`" + `epoch` + "`" + ` of the assignments that the agent last applied."
-  epoch: String = ""
-  "The ` + "`" + `desiredRevision` + "`" + ` of the assignments that the agent last applied."
-  appliedRevision: Int64 = 0
-  "All instances on the node, at most 1,024."
-  instances: [InstanceReportInput!]
-  "The directories of those ` + "`" + `volumes` + "`" + ` that the agent could examine."
-  volumeDirectories: [VolumeDirectoryInput!]
-}
-
-"The result of ` + "`" + `registerNode` + "`" + `."
-type RegisterNodePayload {
-  "The node. The agent must store its uid."
-  node: Node
-  "The identity and settings of the server, including the heartbeat interval."
-  server: ServerInfo
-  "The reported machines that belong to terminated instances and have to be removed."
-  remove: [String!]!
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"A heartbeat of a node."
-input HeartbeatInput {
-  "The uid of the node."
-  uid: ID!
-  "The incarnation that the agent registered with."
-  incarnation: Int64!
-  "The time of the heartbeat by the clock of the node, from which the server computes the clock skew."
-  sentAt: Time
-  "The last measured resource usage."
-  usage: UsageInput
-  "All current problems of the node, at most 300. The server clears conditions that are missing here."
-  conditions: [NodeConditionInput!]
-  "Whether the agent is stopping and this is its last heartbeat. The node can then be forgotten immediately."
-  stopping: Boolean = false
-}
-
-"A problem of a node, as its agent reports it."
-input NodeConditionInput {
-  "The code of the problem for programs, such as ` + "`" + `FORWARDING_DROPPED` + "`" + `."
-  code: String!
-  "The description of the problem for people. It must not change while the problem stays the same."
-  message: String!
-  "The command that repairs the problem, to be run on the node as root. Absent: none."
-  fix: String
-  "The id of the affected instance or service. Absent: the whole node."
-  object: String
-  "Whether the problem may be intended. A notice does not make the cluster DEGRADED."
-  notice: Boolean
-}
-
-"The measured resource usage of a node and of the machines on it."
-input UsageInput {
-  "CPU usage over the last few seconds, in percent of one core."
-  cpuPercent: Float!
-  "Memory usage in MiB."
-  memoryMb: Int!
-  "The usage of each machine, at most 300."
-  machines: [MachineUsageInput!]!
-}
-
-"The measured resource usage of a machine."
-input MachineUsageInput {
-  "The machine name."
-  machine: String!
-  "CPU usage over the last few seconds, in percent of one core."
-  cpuPercent: Float!
-  "Memory usage in MiB, including the page cache."
-  memoryMb: Int!
-  "The highest memory usage since the start of the machine, in MiB."
-  memoryPeakMb: Int
-  "The size of the machine's own disk without volumes, in MiB."
-  diskMb: Int
-  "The time at which ` + "`" + `diskMb` + "`" + ` was measured, by the clock of the node."
-  diskAt: Time
-}
-
-"The response to a heartbeat."
-type HeartbeatPayload {
-  "The time until the next heartbeat."
-  nextBeatIn: Duration!
-  "The opaque identity of the history that ` + "`" + `desiredRevision` + "`" + ` belongs to. The agent returns it in its reports."
-  epoch: String!
-  """
-  The last revision at which the assignments of the node changed. If it differs from the applied one, the agent
-  fetches ` + "`" + `assignments` + "`" + `.
-  """
-  desiredRevision: Int64!
-  """
-  The sequence of the last applied report; 0 if there was none since the server started or the node registered. If it
-  differs from the last accepted one, the agent reports again.
-  """
-  reportSequence: Int64!
-  "The tag of the node's peers. If it differs from the last fetched one, the agent fetches ` + "`" + `peers` + "`" + `."
-  peers: String!
-}
-
-"Everything on a node."
-input ReportInstancesInput {
-  "The uid of the node."
-  uid: ID!
-  "The incarnation that the agent registered with."
-  incarnation: Int64!
-  "The number of the report, increased with each report of this incarnation. The server ignores older reports."
-  sequence: Int64!
-  "The ` + "`" + `epoch` + "`" + ` of the assignments that the agent last applied."
-  epoch: String!
-  "The ` + "`" + `desiredRevision` + "`" + ` of the assignments that the agent last applied."
-  appliedRevision: Int64!
-  "The images on the node, at most 256. Absent: unchanged."
-  images: [String!]
-  "The names of the volumes on the node, at most 1,024. Absent: unchanged."
-  volumes: [String!]
-  "The features of the agent, for a server that was upgraded after the node registered. Absent: unchanged."
-  features: [String!]
-  "All instances on the node, at most 1,024."
-  instances: [InstanceReportInput!]!
-  "The results of the assigned volume tasks that have ended."
-  volumeTasks: [VolumeTaskResultInput!]
-  "The directories of those ` + "`" + `volumes` + "`" + ` that the agent could examine."
-  volumeDirectories: [VolumeDirectoryInput!]
-}
-
-"An instance as its agent observes it."
-input InstanceReportInput {
-  "The machine name: ` + "`" + `CLUSTER-INSTANCE-GENERATION` + "`" + ` with the short id of the cluster."
-  machine: String!
-  "The ` + "`" + `epoch` + "`" + ` of the assignment that started the machine."
-  epoch: String!
-  "The id of the instance."
-  id: ID!
-  "The name that the instance was launched with; empty if it is the id or unknown."
-  name: String = ""
-  "The number of the start of the instance."
-  generation: Int64!
-  "The observed status: PROVISIONING, RUNNING, STOPPING, STOPPED or FAILED."
-  status: InstanceStatus!
-  "The reason for the status."
-  reason: String = ""
-  "The process id of the instance's init."
-  pid: Int
-  "The exit code of the last run."
-  exitCode: Int
-  "The end of the console output, at most 4 KiB."
-  output: String = ""
-  "The IP address of the instance."
-  addr: String = ""
-  "The CPU limit in percent of one core."
-  cpuLimit: Int = 0
-  "The memory limit in MiB."
-  memLimitMb: Int = 0
-  "The name of the image that the instance was created from."
-  baseImage: String = ""
-  "The digest of the server's image; empty for a local image of the node."
-  imageDigest: String = ""
-  "The volumes and host directories that are mounted into the instance."
-  volumes: [VolumeMountInput!]
-  "The limit of the instance's own disk, in MiB; 0 for no limit."
-  diskLimitMb: Int = 0
-  "The services in the instance, at most 64."
-  services: [ServiceReportInput!]
-  "The capabilities of root in a running instance, as the hex digits of its bounding set."
-  capabilityMask: String = ""
-  "The capabilities that the launch added."
-  addedCapabilities: [String!]
-}
-
-"A service as its agent observes it."
-input ServiceReportInput {
-  "The id of the service."
-  id: ID!
-  "The number of the requested start of the service."
-  generation: Int64!
-  "The observed status."
-  status: ServiceStatus!
-  "The reason for the status."
-  reason: String = ""
-  "The health according to its process and its checks."
-  health: ServiceHealth!
-  "The reason for the health, without the output of checks."
-  healthReason: String = ""
-  "The number of automatic restarts since the last requested start."
-  restarts: Int = 0
-  "The process id on the node; absent if the service does not run."
-  pid: Int
-  "The exit code of the last run."
-  exitCode: Int
-  "The SHA-256 checksum of the service's files, once they are installed."
-  sha256: String = ""
-  "The ` + "`" + `record` + "`" + ` of the service's latest assignment."
-  record: String = ""
-  "The latest results of its checks, at most 16."
-  checks: [CheckResultInput!]
-  "Whether the shared port of its app leads to the service."
-  forwarded: Boolean = false
-}
-
-"The latest result of a health check."
-input CheckResultInput {
-  "The name of the check."
-  name: String!
-  "The status of the check, after ` + "`" + `failAfter` + "`" + ` and ` + "`" + `passAfter` + "`" + ` were applied."
-  status: CheckStatus!
-  "The output of the last run, at most 4 KiB; not in the change log."
-  output: String = ""
-  "The time of the last run."
-  at: Time
-}
-
-"The response to a report."
-type ReportInstancesPayload {
-  "The reported machines that belong to terminated instances and have to be removed."
-  remove: [String!]!
-  "The latest revision after the report was applied."
-  revision: Int64!
-}
-
-"""
-A request of the server to an agent. Exactly one of ` + "`" + `log` + "`" + `, ` + "`" + `check` + "`" + ` and ` + "`" + `exec` + "`" + ` is set; if none is, the agent is too old
-for the request. An agent with the feature ` + "`" + `moved-port` + "`" + ` also gets requests with the id 0: it then fetches its
-assignments, and sends no response.
-"""
-type AgentRequest {
-  "The id of the request, which the response repeats."
-  id: Int64!
-  "A request to read a log."
-  log: LogRequest
-  "The result of a TTL check that a service reported."
-  check: CheckRequest
-  "A request to run a command in a machine."
-  exec: ExecRequest
-}
-
-"The result of a TTL check that a service reported."
-type CheckRequest {
-  "The id of the service."
-  service: ID!
-  "The name of the check."
-  check: String!
-  "The result."
-  status: CheckStatus!
-  "Details for people."
-  output: String!
-}
-
-"A command to run in a machine."
-type ExecRequest {
-  "The session that the agent connects the command's streams to."
-  session: ID!
-  "The machine name."
-  machine: String!
-  "The command."
-  command: [String!]!
-  "Environment variables in addition to the default ones."
-  env: Map!
-  "The user in the machine that runs the command; empty for root."
-  user: String!
-  "The working directory in the machine; empty for ` + "`" + `/` + "`" + `."
-  dir: String!
-  "Whether the command gets a terminal."
-  terminal: Boolean!
-  "The number of lines of the terminal."
-  rows: Int!
-  "The number of columns of the terminal."
-  columns: Int!
-  "Whether to add a busybox at the end of ` + "`" + `PATH` + "`" + `."
-  tools: Boolean!
-}
-
-"A request to read a log."
-type LogRequest {
-  "The machine name."
-  machine: String!
-  "The id of a service in the machine; empty for the console of the machine."
-  process: String!
-  "The position to start at, in bytes; negative to start with the last ` + "`" + `tail` + "`" + ` lines."
-  offset: Int64!
-  "The number of lines; negative for all retained output."
-  tail: Int!
-  "The maximum number of bytes to return."
-  limit: Int!
-  "Whether to wait a few seconds for new output."
-  wait: Boolean!
-}
-
-"The response to a request from ` + "`" + `agentRequests` + "`" + `."
-input AnswerAgentRequestInput {
-  "The uid of the node."
-  uid: ID!
-  "The incarnation that the agent registered with."
-  incarnation: Int64!
-  "The id of the request."
-  id: Int64!
-  "The position of the data in the log, in bytes."
-  offset: Int64! = 0
-  "The data from the log, at most 32 KiB."
-  data: Bytes
-  "The size of the log in bytes."
-  end: Int64! = 0
-  "Whether the machine has ended and the log is complete."
-  ended: Boolean! = false
-  "The error code if the request failed."
-  code: ErrorCode
-  "The error message if the request failed."
-  message: String! = ""
-}
-
-"The result of ` + "`" + `answerAgentRequest` + "`" + `."
-type AnswerAgentRequestPayload {
-  "Whether a caller was still waiting for the response."
-  wanted: Boolean!
-}
-
-"Everything that a node has to run."
-type Assignments {
-  """
-  The opaque identity of the history that ` + "`" + `desiredRevision` + "`" + ` belongs to. The agent stores it with each machine and
-  returns it in its reports.
-  """
-  epoch: String!
-  "The revision of these assignments."
-  desiredRevision: Int64!
-  "The subnet of the node's instances, a /24 in CIDR notation. Its first address is that of the node."
-  subnet: String!
-  "All instances that the node has to run, stop or remove."
-  instances: [Assignment!]!
-  "The names of the volumes that the node has to delete."
-  removeVolumes: [String!]!
-  "The work on volumes. The node cancels a task that is no longer listed."
-  volumeTasks: [VolumeTask!]!
-  "The volumes that the node has or needs, if it has the feature ` + "`" + `volume-ids` + "`" + `."
-  volumes: [VolumeAssignment!]!
-}
-
-"The networks of the cluster, as a node needs them for routing."
-type Peers {
-  "A tag that changes with the content, but not when the server restarts."
-  tag: String!
-  "The network of all instances of the cluster, in CIDR notation."
-  network: String!
-  "The subnet of the node's own instances, in CIDR notation."
-  subnet: String!
-  "The other nodes, sorted by id."
-  nodes: [Peer!]!
-}
-
-"The difference between the peers of a node at an earlier tag and now."
-type PeerChanges {
-  "The tag of the peers after these changes."
-  tag: String!
-  "The network of all instances of the cluster, in CIDR notation."
-  network: String!
-  "The subnet of the node's own instances, in CIDR notation."
-  subnet: String!
-  "Whether ` + "`" + `nodes` + "`" + ` has all peers. The server sends all when it does not know the earlier tag, as after a restart."
-  complete: Boolean!
-  "The new and changed peers, or all of them, sorted by id."
-  nodes: [Peer!]!
-  "The ids of the nodes that are no longer peers, sorted."
-  gone: [ID!]!
-}
-
-"Another node and the subnet of its instances."
-type Peer {
-  "The id of the node."
-  id: ID!
-  "The IP address of the node."
-  addr: String!
-  "The subnet of its instances, in CIDR notation."
-  subnet: String!
-}
-
-"The requested state of an instance."
-type Assignment {
-  "The id of the instance."
-  id: ID!
-  "The number of the requested start."
-  generation: Int64!
-  "The machine name to use."
-  machine: String!
-  "The requested status."
-  desired: DesiredStatus!
-  "Whether this generation ended by itself and must not be started again."
-  ended: Boolean!
-  "The name of the instance."
-  name: String!
-  "The name of the image to create the instance from."
-  baseImage: String!
-  "The digest of the server's image to use; empty for a local image of the node."
-  imageDigest: String!
-  "The command to run; empty for the default of the image."
-  command: [String!]!
-  "The environment variables."
-  env: Map!
-  "The CPU limit in percent of one core."
-  cpuLimit: Int!
-  "The memory limit in MiB."
-  memLimitMb: Int!
-  "The IP address of the instance."
-  addr: String!
-  "The volumes and host directories that are mounted into the instance."
-  volumes: [VolumeMount!]!
-  "The limit of the instance's own disk, in MiB; 0 for no limit."
-  diskLimitMb: Int!
-  "How long the services of the instance continue to run before the requested stop, restart or removal."
-  drain: Duration!
-  "The services in the instance."
-  services: [ServiceAssignment!]!
-  "The entrypoint that replaces that of an OCI image; null for none."
-  entrypoint: [String!]
-  "Whether the instance was launched for a service, so that the entrypoint of an OCI image must not run."
-  idle: Boolean!
-  "The Linux capabilities to add; null for none."
-  capabilities: [String!]
-  "How long the instance may run, counted from the request for these assignments; 0s for no limit."
-  lease: Duration!
-}
-
-"The requested state of a service."
-type ServiceAssignment {
-  "The id of the service."
-  id: ID!
-  "The number of the requested start."
-  generation: Int64!
-  "The name of the service."
-  name: String!
-  "The requested status."
-  desired: DesiredStatus!
-  "Whether the service ended by itself or cannot run, and must not be started again."
-  ended: Boolean!
-  "Whether the process is started by something other than muster, which then only checks it."
-  announced: Boolean!
-  "The URL of the service's files; empty if there are none."
-  deployUrl: String!
-  "The expected SHA-256 checksum of the service's files; empty for any."
-  sha256: String!
-  "The command to run; empty for the downloaded executable."
-  command: [String!]!
-  "The environment variables."
-  env: Map!
-  "The user in the instance that runs the command; empty for an unprivileged one."
-  user: String!
-  "The working directory in the instance; empty for the directory of the service's files."
-  dir: String!
-  "The port of the service in the instance; 0 for none."
-  port: Int!
-  "The port of the node that is forwarded to the service; null for none."
-  publish: Published
-  "The health checks of the service."
-  checks: [Check!]!
-  "The restart policy."
-  restart: RestartPolicy!
-  "How long the process continues to run before the requested stop, restart or removal."
-  drain: Duration!
-  "The environment variables whose values the registry has lost. Only the running process has them."
-  missingEnv: [String!]!
-  "A description of the service for the registry. The agent stores it and returns it in each report."
-  record: String!
-  "The signal that asks the process to end; empty for SIGTERM."
-  stopSignal: String!
-  "The id of the app whose replicas on the node share the node port; empty if the port is the service's own."
-  sharedPort: ID!
-  "Whether the service is a replica that must get no requests yet."
-  standby: Boolean!
-}
-
-"The node to cordon."
-input CordonNodeInput {
-  "The id or uid of the node."
-  id: ID!
-  "The reason, for people who look at the change later."
-  reason: String = ""
-}
-
-"The result of ` + "`" + `cordonNode` + "`" + `."
-type CordonNodePayload {
-  "The node."
-  node: Node
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The node to uncordon."
-input UncordonNodeInput {
-  "The id or uid of the node."
-  id: ID!
-}
-
-"The result of ` + "`" + `uncordonNode` + "`" + `."
-type UncordonNodePayload {
-  "The node."
-  node: Node
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The node to drain."
-input DrainNodeInput {
-  "The id or uid of the node."
-  id: ID!
-  "How long instances may continue to run before they are stopped; ` + "`" + `0s` + "`" + ` stops them immediately. Absent: no deadline."
-  deadline: Duration
-  "The reason, for people who look at the change later."
-  reason: String = ""
-}
-
-"The result of ` + "`" + `drainNode` + "`" + `."
-type DrainNodePayload {
-  "The node."
-  node: Node
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The labels of a node to set and remove."
-input LabelNodeInput {
-  "The id or uid of the node."
-  id: ID!
-  "The labels to set."
-  set: Map
-  "The names of the labels to remove."
-  remove: [String!]
-}
-
-"The result of ` + "`" + `labelNode` + "`" + `."
-type LabelNodePayload {
-  "The node."
-  node: Node
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The labels of an instance to set and remove."
-input LabelInstanceInput {
-  "The id or name of the instance."
-  id: ID!
-  "The labels to set."
-  set: Map
-  "The names of the labels to remove."
-  remove: [String!]
-}
-
-"The result of ` + "`" + `labelInstance` + "`" + `."
-type LabelInstancePayload {
-  "The instance."
-  instance: Instance
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The node to remove."
-input RemoveNodeInput {
-  "The id or uid of the node."
-  id: ID!
-  """
-  Whether to drain the replicas of a HEALTHY node first. The node is then removed later, unless it is uncordoned. Fails
-  with CONFLICT if a replica cannot move.
-  """
-  moveReplicas: Boolean
-}
-
-"The result of ` + "`" + `removeNode` + "`" + `."
-type RemoveNodePayload {
-  "The last state of the node."
-  node: Node
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The node to forget."
-input ForgetNodeInput {
-  "The id or uid of the node."
-  id: ID!
-}
-
-"The result of ` + "`" + `forgetNode` + "`" + `."
-type ForgetNodePayload {
-  """
-  The last state of the node; null if the machine had joined but never registered, so that only its access keys
-  existed.
-  """
-  node: Node
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
 "The reason for releasing the brake."
 input ReleaseBrakeInput {
   "The reason, for people who look at the change later."
@@ -13908,149 +14081,478 @@ type ReleaseBrakePayload {
   revision: Int64!
 }
 
-"The settings of an instance to launch."
-input LaunchInstanceInput {
-  "The size of the instance. Required unless both ` + "`" + `cpuLimit` + "`" + ` and ` + "`" + `memLimitMb` + "`" + ` are set."
-  type: InstanceType
-  "The CPU limit in percent of one core, at least 5; 0 (the default) for that of ` + "`" + `type` + "`" + `."
-  cpuLimit: Int = 0
-  "The memory limit in MiB, at least 32; 0 (the default) for that of ` + "`" + `type` + "`" + `."
-  memLimitMb: Int = 0
-  "The name of the instance: 1 to 63 letters, digits, dots, hyphens and underscores. Its id by default."
-  name: String = ""
-  """
-  The image to create the instance from: an image of the server or, if there is none of this name, a local image of a
-  node, or else a reference to pull, such as ` + "`" + `nginx` + "`" + ` or ` + "`" + `registry.example/acme/web:1.4` + "`" + `. If the pull takes more than
-  3 s, it continues, and the call fails with UNAVAILABLE and the extension ` + "`" + `pulling` + "`" + `: repeat it. ` + "`" + `minimal` + "`" + ` by default.
-  """
-  image: String = "minimal"
-  """
-  The command to run, at most 256 words and 32 KiB. Absent: the init of the image, or a process that only waits if it
-  has none. With an OCI image, it replaces the image's command and follows its entrypoint.
-  """
-  command: [String!]
-  "The environment variables, at most 64 and 32 KiB. No query returns their values."
-  env: Map
-  "The labels of the instance."
-  labels: Map
-  "Labels that the node must have."
-  nodeSelector: Map
-  "The volumes and host directories to mount, at most 16. The instance is placed on the node that stores its volumes."
-  volumes: [VolumeMountInput!]
-  """
-  The limit of the instance's own disk without volumes, in MiB, from 32 to 16,777,216. Writes beyond it fail as on a
-  full disk. 0 (the default) for no limit.
-  """
-  diskLimitMb: Int = 0
-  "The node to place the instance on: its id or uid."
-  nodeId: ID
-  "Whether the instance waits as PENDING if no node fits now. Otherwise the launch fails with NO_CAPACITY."
-  queue: Boolean = false
-  "How long the instance may wait as PENDING before it becomes FAILED. Absent: no limit."
-  queueTimeout: Duration
-  """
-  An idempotency key of at most 128 bytes: within 24 hours, a repeated request with the same key and input returns the
-  same object.
-  """
-  requestId: String = ""
-  "The entrypoint that replaces that of an OCI image, and its command. ` + "`" + `[\"\"]` + "`" + ` is none."
-  entrypoint: [String!]
-  "Linux capabilities to add, such as ` + "`" + `NET_ADMIN` + "`" + `."
-  capabilities: [String!]
+"One of the servers of a cluster, as the leader sees it."
+type Server {
+  "The name of the server."
+  name: String!
+  "The host and port at which the other servers and clients reach it."
+  address: String!
+  "The part that it plays."
+  role: ServerRole!
+  "Whether it answers and has all changes."
+  status: ServerStatus!
+  "Whether it votes in elections, and counts for the majority that must store each change."
+  votes: Boolean!
+  "Its version of muster; empty if it has not answered."
+  version: String!
+  "The time of its last answer; null if it has not answered this leader."
+  lastContact: Time
+  "What is wrong with it, such as a full disk or a clock that differs."
+  problems: [String!]!
+  "Whether it is the next one to upgrade. Set only while versions differ, and no server is away or behind."
+  upgradeNext: Boolean!
 }
 
-"The result of ` + "`" + `launchInstance` + "`" + `."
-type LaunchInstancePayload {
-  "The instance."
-  instance: Instance
-  "The revision at which the change was committed."
-  revision: Int64!
+"The part that a server plays."
+enum ServerRole {
+  "It runs the registry. The other servers forward requests to it."
+  LEADER
+  "It has all data, votes, and can take over."
+  FOLLOWER
+  "It receives all data, and neither votes nor takes over: it is the second of two, or has just joined."
+  COPY
+  "It stores only the recent log, and answers no clients."
+  VOTE_ONLY
 }
 
-"The instance to start."
-input StartInstanceInput {
-  "The id or name of the instance."
-  id: ID!
+"The state of a server."
+enum ServerStatus {
+  "It has all changes and files, except those of the last seconds."
+  CURRENT
+  "It is copying changes or files."
+  BEHIND
+  "It answers, but cannot store or apply changes."
+  FAILING
+  "It does not answer."
+  UNREACHABLE
 }
 
-"The result of ` + "`" + `startInstance` + "`" + `."
-type StartInstancePayload {
-  "The instance."
-  instance: Instance
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The instance to stop."
-input StopInstanceInput {
-  "The id or name of the instance."
-  id: ID!
-}
-
-"The result of ` + "`" + `stopInstance` + "`" + `."
-type StopInstancePayload {
-  "The instance."
-  instance: Instance
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The instance to restart."
-input RestartInstanceInput {
-  "The id or name of the instance."
-  id: ID!
-}
-
-"The result of ` + "`" + `restartInstance` + "`" + `."
-type RestartInstancePayload {
-  "The instance."
-  instance: Instance
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The image to remove."
-input RemoveImageInput {
-  "The name of the image."
+"The server to remove."
+input RemoveServerInput {
+  "The name of the server."
   name: String!
 }
 
-"The result of ` + "`" + `removeImage` + "`" + `."
-type RemoveImagePayload {
-  "The last state of the image."
-  image: Image
-  "The number of instances of the image that are not terminated. Its archive is retained until there are none."
-  usedBy: Int!
-  "The revision at which the change was committed."
+"The result of ` + "`" + `removeServer` + "`" + `."
+type RemoveServerPayload {
+  "The revision at which the removal was recorded in the audit log."
   revision: Int64!
 }
 
-"The instance to adopt."
-input AdoptInstanceInput {
-  "The id or name of the instance."
+# --- explanations and history -------------------------------------------------
+
+"The observations that explain why an object is not healthy."
+type Evidence {
+  "The explanation for people."
+  reason: String!
+  "The time of the last message from the node."
+  lastBeat: Time
+  "The time since the last message."
+  silence: Duration
+  "The number of heartbeats that were missed since then."
+  missedBeats: Int
+  """
+  The difference between the clock of the node and that of the server at the last heartbeat; positive if the node was
+  ahead.
+  """
+  clockSkew: Duration
+  "The exit code of the instance or service."
+  exitCode: Int
+}
+
+"How much attention an object needs."
+enum Severity {
+  "It works."
+  OK
+  "It does not run or takes no work, on purpose."
+  IDLE
+  "It is starting, ending or being updated, without a sign of trouble."
+  BUSY
+  "It works in part, or waits for a decision."
+  WARNING
+  "It does not work."
+  CRITICAL
+}
+
+"""
+The explanation of an object's state. ` + "`" + `muster why` + "`" + ` and the console show it. Its sentences are for people, and their
+wording may change. In a subscription and in a ` + "`" + `Change` + "`" + `, other objects and heartbeats count as they are now.
+"""
+type Why {
+  "The kind of the object. CLUSTER is the cluster itself or one of its conditions."
+  kind: ChangeKind!
+  "The id of the object. Empty for the cluster."
   id: ID!
+  "The name of the object."
+  name: String!
+  "Status and health in one word, such as HEALTHY, STARTING, DEGRADED, UNREACHABLE or STUCK. More words may be added."
+  state: String!
+  "How much attention the object needs."
+  severity: Severity!
+  "Whether its node is silent, so that its status is what the node said last."
+  stale: Boolean!
+  "Whether it runs as it should, on a node without problems."
+  well: Boolean!
+  "The state in one sentence."
+  summary: String!
+  "The reasons, one sentence each. Output that a sentence quotes follows on further lines."
+  because: [String!]!
+  "What was observed. Null if the object is healthy."
+  evidence: Evidence
+  "The change that caused the state. It may be one of the object's node, instance, replica or release."
+  cause: Change
+  "What an operator can do, in the order in which to try it."
+  remedies: [Remedy!]!
+  "Of the cluster: its problems, worst first. A silent node stands for its instances, and an app for its replicas."
+  problems(
+    "The number of problems, 1 to 100."
+    first: Int = 20
+  ): [Why!]!
+  "Of the cluster: the number of all its problems."
+  problemCount: Int!
+  "The latest changes of the object, newest first."
+  changes(
+    "The number of changes, 1 to 100."
+    first: Int = 10
+  ): [Change!]!
 }
 
-"The result of ` + "`" + `adoptInstance` + "`" + `."
-type AdoptInstancePayload {
-  "The instance."
-  instance: Instance
-  "The revision at which the change was committed."
-  revision: Int64!
+"Something that an operator can do about the state of an object."
+type Remedy {
+  "A few words for a button."
+  title: String!
+  "The advice as a sentence."
+  text: String!
+  "The remedy as a shell command. Empty if there is none."
+  command: String!
+  "The machine on which to run the command, as root. Empty: wherever muster is logged in."
+  host: String!
+  "The remedy as a complete GraphQL mutation. Empty if the API cannot do it."
+  mutation: String!
+  "The role that the mutation needs. Null without a mutation."
+  requires: Role
+  "What the mutation ends, replaces or deletes. If it is not empty, ask before sending the mutation."
+  affects: String!
+  "The id of a node, instance, service or app whose explanation or output says more. Empty if there is none."
+  object: ID!
 }
 
-"The instance to terminate."
-input TerminateInstanceInput {
-  "The id or name of the instance."
+"One line about a node, an instance, a service or an app. Fields that do not apply are empty or 0."
+type Summary {
+  "NODE, INSTANCE, SERVICE or APP."
+  kind: ChangeKind!
+  "The id of the object. It is unique within its kind."
   id: ID!
+  "The name of the object."
+  name: String!
+  "As ` + "`" + `Why.state` + "`" + `."
+  state: String!
+  "As ` + "`" + `Why.severity` + "`" + `."
+  severity: Severity!
+  "As ` + "`" + `Why.stale` + "`" + `."
+  stale: Boolean!
+  "The main reason for the state."
+  reason: String!
+  "The node of an instance or service."
+  nodeId: ID!
+  "The instance of a service."
+  instanceId: ID!
+  "The app of a replica, and of its instance."
+  appId: ID!
+  "The image of an instance, service or app."
+  image: String!
+  "The address of a node or instance, or the address and port of a service."
+  address: String!
+  "The release of a replica, or the one that an app aims for."
+  release: Int!
+  "The ready replicas of an app."
+  ready: Int!
+  "The wanted replicas of an app, the instances of a node, the services of an instance, or the restarts of a service."
+  count: Int!
+  "The CPU limit of an instance, or what is reserved on a node, in percent of one core."
+  cpuPercent: Int!
+  "What a node offers, in percent of one core."
+  cpuCapacity: Int!
+  "The memory limit of an instance, or what is reserved on a node, in MiB."
+  memoryMb: Int!
+  "What a node offers, in MiB."
+  memoryCapacityMb: Int!
 }
 
-"The result of ` + "`" + `terminateInstance` + "`" + `."
-type TerminateInstancePayload {
-  "The instance."
-  instance: Instance
-  "The revision at which the change was committed."
-  revision: Int64!
+"An event of the subscription ` + "`" + `overview` + "`" + `."
+type Overview {
+  "The time of the server."
+  at: Time!
+  "True in the first event: discard the summaries of an earlier subscription."
+  reset: Boolean!
+  "The cursor to resume after. Null if the next event continues this one."
+  cursor: Cursor
+  "Summaries that are new or differ, at most 500."
+  updated: [Summary!]!
+  "The last summaries of objects that have ended for good."
+  removed: [Summary!]!
+  "The changes since the last event, oldest first, at most 500."
+  changes: [Change!]!
+  "Whether changes before these are missing, because the log no longer has them."
+  gap: Boolean!
+  "Whether an access key or a join token has changed. Always false unless the caller is an ADMIN."
+  accessChanged: Boolean!
+  "The explanation of the cluster. Null if it is as before."
+  why: Why
+}
+
+"""
+The cluster as it was. Fields that lead to other objects stay in that time. The change log has no secrets, output, usage
+or heartbeats, and of the conditions of the cluster only BRAKE, EXPIRY_POSTPONED, RESTORED and those of volumes.
+"""
+type State {
+  "The position in the change log."
+  cursor: Cursor!
+  "The requested time, or else that of the newest change of an object in this state."
+  at: Time!
+  "Returns a node, or null if it does not exist."
+  node(
+    "The id (name) or the uid of the node."
+    id: ID!
+  ): Node
+  "Lists nodes, sorted by id."
+  nodes(
+    "Return only nodes that match every given field."
+    filter: NodeFilter
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): NodeConnection
+  "Returns an instance, or null if it does not exist."
+  instance(
+    "The id or name of the instance, such as ` + "`" + `i-1` + "`" + `."
+    id: ID!
+  ): Instance
+  "Lists instances, sorted by the number in their id."
+  instances(
+    "Return only instances that match every given field."
+    filter: InstanceFilter
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): InstanceConnection
+  "Returns a service, or null if it does not exist."
+  service(
+    "The id or name of the service, such as ` + "`" + `svc-1` + "`" + `."
+    id: ID!
+  ): Service
+  """
+  Lists services, sorted by the number in their id. Removed services are included only if the filter selects their
+  status.
+  """
+  services(
+    "Return only services that match every given field."
+    filter: ServiceFilter
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): ServiceConnection
+  "Returns an app, or null. A key that is limited to some nodes sees no apps."
+  app(
+    "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
+    id: ID!
+  ): App
+  "Lists apps, oldest first."
+  apps(
+    "Return only apps that match every given field."
+    filter: AppFilter
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): AppConnection
+  """
+  Lists the volumes of all nodes, sorted by name. A name usually identifies one volume in the cluster; it is ambiguous
+  only if several nodes already had a volume of that name when they joined.
+  """
+  volumes(
+    "Return only volumes on this node: its id or uid."
+    nodeId: ID
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): VolumeConnection
+  "Lists the records of volumes, sorted by name."
+  volumeRecords(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): VolumeRecordConnection
+  "Lists the jobs of volumes, oldest first. Those that have ended are retained as long as terminated instances."
+  volumeJobs(
+    "The maximum number of results, from 1 to 100; 20 by default."
+    first: Int = 20
+    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
+    after: String
+  ): VolumeJobConnection
+  "Explains a node, an instance, a service, an app or the cluster. Null if the object does not exist."
+  why(
+    "The id or name of the object. Without it, the cluster."
+    id: ID
+  ): Why
+  "Returns the resource usage of an object over time. The server keeps it in memory only, so a restart loses it."
+  usageHistory(
+    "The id or name of a node, an instance or an app. For a service, the usage is that of its instance."
+    id: ID!
+    "How far to look back, at most 24h."
+    span: Duration = "1h"
+  ): UsageHistory
+}
+
+"A point in the change log. Give exactly one field."
+input Moment {
+  "After the change with this cursor."
+  cursor: Cursor
+  "At this time."
+  time: Time
+}
+
+"How an object differs between two moments."
+enum DifferenceKind {
+  "It exists only at the second moment."
+  ADDED
+  "Some of its fields differ."
+  CHANGED
+  "It exists only at the first moment."
+  DELETED
+}
+
+"An object that differs between two moments."
+type Difference {
+  "How it differs."
+  kind: DifferenceKind!
+  "Its newest change at the first moment, with the whole object. Null if it was ADDED."
+  before: Change
+  "Its newest change at the second moment. Null if it was DELETED."
+  after: Change
+  "The stored fields that differ. Lists are written as JSON. Empty unless it was CHANGED."
+  fields: [FieldChange!]!
+}
+
+"A page of differences."
+type DifferenceConnection {
+  "The differences with their cursors."
+  edges: [DifferenceEdge!]!
+  "Whether more pages exist."
+  pageInfo: PageInfo!
+  "The number of all objects that differ."
+  totalCount: Int!
+}
+
+"A difference with its cursor."
+type DifferenceEdge {
+  "Pass it as ` + "`" + `after` + "`" + ` to continue after this difference."
+  cursor: String!
+  "The difference."
+  node: Difference!
+}
+
+"Selects entries of the timeline."
+input TimelineFilter {
+  "Include changes."
+  changes: Boolean = true
+  "Include audit entries."
+  audit: Boolean = true
+  "Only changes of these kinds, and no audit entries."
+  kinds: [ChangeKind!]
+  "Only entries about the object with this id or name."
+  objectId: ID
+  "Only entries with this text in an id, name, status, action, reason or actor. The case of ASCII letters is ignored."
+  text: String
+  "Only entries from this time on."
+  since: Time
+  "Only entries up to this time."
+  until: Time
+}
+
+"A change or an audit entry."
+type TimelineEntry {
+  "When it happened."
+  at: Time!
+  "The change, or null."
+  change: Change
+  "The audit entry, or null."
+  audit: AuditEntry
+}
+
+"A page of the timeline."
+type TimelineConnection {
+  "The entries with their cursors."
+  edges: [TimelineEdge!]!
+  "Whether more pages exist."
+  pageInfo: PageInfo!
+}
+
+"An entry of the timeline with its cursor."
+type TimelineEdge {
+  "Pass it as ` + "`" + `after` + "`" + ` to continue with older entries."
+  cursor: String!
+  "The entry."
+  node: TimelineEntry!
+}
+
+"The resource usage of an object over time. That of an app is the sum of its replicas."
+type UsageHistory {
+  "The time that a point covers: 10s within the last 10 minutes, 1m within the last hour, and otherwise 10m."
+  step: Duration!
+  "The points, oldest first. A step without a report has none."
+  points: [UsagePoint!]!
+}
+
+"The average usage in one step."
+type UsagePoint {
+  "The beginning of the step."
+  at: Time!
+  "CPU, in percent of one core."
+  cpuPercent: Float!
+  "Memory, in MiB."
+  memoryMb: Int!
+}
+
+# --- access -------------------------------------------------------------------
+
+"The role of an access key, which determines what it allows."
+enum Role {
+  "Reads everything except secrets, access keys and the audit log."
+  VIEWER
+  "Reads what a VIEWER reads, and changes nodes, instances, services, images and volumes."
+  OPERATOR
+  "Allows everything, including access keys and the audit log."
+  ADMIN
+  "For the agent of a node: its heartbeats, reports, assignments and requests."
+  NODE
+  "Registers and deregisters entries of the discovery feed, within the scope of the key."
+  REGISTRAR
+}
+
+"The access level of a field: the roles that may use it."
+enum Access {
+  "Every access key."
+  ANY_KEY
+  "VIEWER, OPERATOR and ADMIN."
+  VIEWER
+  "OPERATOR and ADMIN."
+  OPERATOR
+  "ADMIN only."
+  ADMIN
+  "NODE for its own node, and ADMIN."
+  NODE
+  "REGISTRAR within its scope, OPERATOR and ADMIN."
+  REGISTRAR
+  "REGISTRAR, VIEWER, OPERATOR and ADMIN."
+  REGISTRAR_OR_VIEWER
+  "Callers that present a join token instead of an access key."
+  JOIN_TOKEN
 }
 
 "A credential of a person, a program or an agent. Its secret is shown only once, at creation."
@@ -14417,234 +14919,418 @@ type AuditEdge {
   node: AuditEntry!
 }
 
-"The input of ` + "`" + `backUpVolume` + "`" + `."
-input BackUpVolumeInput {
+# --- agents -------------------------------------------------------------------
+
+"A directory in the place of a volume, as its agent observes it."
+input VolumeDirectoryInput {
   "The name of the volume."
   name: String!
+  "The id that is stored with the directory; empty for none."
+  id: String!
+  "Whether it has neither an id nor files."
+  empty: Boolean!
+  "Its disk usage in bytes; absent until it is measured."
+  size: Int64
+  "Whether it is a mount point with a file system."
+  mounted: Boolean! = false
+  "Whether it took the place of a directory to which an instance was writing. Its id then differs from the volume's."
+  swapped: Boolean! = false
 }
 
-"The result of ` + "`" + `backUpVolume` + "`" + `."
-type BackUpVolumePayload {
-  "The job."
-  job: VolumeJob
-  "The revision at which the change was committed."
+"Tells a node which directory is a volume."
+type VolumeAssignment {
+  "The name of the volume."
+  name: String!
+  """
+  The id that the directory must have. If it is empty, the node gives the directory an id and reports it. No instance
+  starts with the volume until the assignments have that id.
+  """
+  id: String!
+  "Whether the node may create the directory."
+  new: Boolean!
+  "Whether the node may give an id to an empty directory."
+  mayBeEmpty: Boolean!
+  "Whether a restore or recovery has given the directory up, so that no instance may start with it."
+  superseded: Boolean!
+}
+
+"Everything on a node."
+input ReportInstancesInput {
+  "The uid of the node."
+  uid: ID!
+  "The incarnation that the agent registered with."
+  incarnation: Int64!
+  "The number of the report, increased with each report of this incarnation. The server ignores older reports."
+  sequence: Int64!
+  "The ` + "`" + `epoch` + "`" + ` of the assignments that the agent last applied."
+  epoch: String!
+  "The ` + "`" + `desiredRevision` + "`" + ` of the assignments that the agent last applied."
+  appliedRevision: Int64!
+  "The images on the node, at most 256. Absent: unchanged."
+  images: [String!]
+  "The names of the volumes on the node, at most 1,024. Absent: unchanged."
+  volumes: [String!]
+  "The features of the agent, for a server that was upgraded after the node registered. Absent: unchanged."
+  features: [String!]
+  "All instances on the node, at most 1,024."
+  instances: [InstanceReportInput!]!
+  "The results of the assigned volume tasks that have ended."
+  volumeTasks: [VolumeTaskResultInput!]
+  "The directories of those ` + "`" + `volumes` + "`" + ` that the agent could examine."
+  volumeDirectories: [VolumeDirectoryInput!]
+}
+
+"An instance as its agent observes it."
+input InstanceReportInput {
+  "The machine name: ` + "`" + `CLUSTER-INSTANCE-GENERATION` + "`" + ` with the short id of the cluster."
+  machine: String!
+  "The ` + "`" + `epoch` + "`" + ` of the assignment that started the machine."
+  epoch: String!
+  "The id of the instance."
+  id: ID!
+  "The name that the instance was launched with; empty if it is the id or unknown."
+  name: String = ""
+  "The number of the start of the instance."
+  generation: Int64!
+  "The observed status: PROVISIONING, RUNNING, STOPPING, STOPPED or FAILED."
+  status: InstanceStatus!
+  "The reason for the status."
+  reason: String = ""
+  "The process id of the instance's init."
+  pid: Int
+  "The exit code of the last run."
+  exitCode: Int
+  "The end of the console output, at most 4 KiB."
+  output: String = ""
+  "The IP address of the instance."
+  addr: String = ""
+  "The CPU limit in percent of one core."
+  cpuLimit: Int = 0
+  "The memory limit in MiB."
+  memLimitMb: Int = 0
+  "The name of the image that the instance was created from."
+  baseImage: String = ""
+  "The digest of the server's image; empty for a local image of the node."
+  imageDigest: String = ""
+  "The volumes and host directories that are mounted into the instance."
+  volumes: [VolumeMountInput!]
+  "The limit of the instance's own disk, in MiB; 0 for no limit."
+  diskLimitMb: Int = 0
+  "The services in the instance, at most 64."
+  services: [ServiceReportInput!]
+  "The capabilities of root in a running instance, as the hex digits of its bounding set."
+  capabilityMask: String = ""
+  "The capabilities that the launch added."
+  addedCapabilities: [String!]
+}
+
+"A service as its agent observes it."
+input ServiceReportInput {
+  "The id of the service."
+  id: ID!
+  "The number of the requested start of the service."
+  generation: Int64!
+  "The observed status."
+  status: ServiceStatus!
+  "The reason for the status."
+  reason: String = ""
+  "The health according to its process and its checks."
+  health: ServiceHealth!
+  "The reason for the health, without the output of checks."
+  healthReason: String = ""
+  "The number of automatic restarts since the last requested start."
+  restarts: Int = 0
+  "The process id on the node; absent if the service does not run."
+  pid: Int
+  "The exit code of the last run."
+  exitCode: Int
+  "The SHA-256 checksum of the service's files, once they are installed."
+  sha256: String = ""
+  "The ` + "`" + `record` + "`" + ` of the service's latest assignment."
+  record: String = ""
+  "The latest results of its checks, at most 16."
+  checks: [CheckResultInput!]
+  "Whether the shared port of its app leads to the service."
+  forwarded: Boolean = false
+}
+
+"The latest result of a health check."
+input CheckResultInput {
+  "The name of the check."
+  name: String!
+  "The status of the check, after ` + "`" + `failAfter` + "`" + ` and ` + "`" + `passAfter` + "`" + ` were applied."
+  status: CheckStatus!
+  "The output of the last run, at most 4 KiB; not in the change log."
+  output: String = ""
+  "The time of the last run."
+  at: Time
+}
+
+"The response to a report."
+type ReportInstancesPayload {
+  "The reported machines that belong to terminated instances and have to be removed."
+  remove: [String!]!
+  "The latest revision after the report was applied."
   revision: Int64!
 }
 
-"The input of ` + "`" + `restoreVolume` + "`" + `."
-input RestoreVolumeInput {
-  "The name of the volume."
-  name: String!
-  "The id of the backup; the newest if absent."
-  backup: String
-  "The name of the restored volume; ` + "`" + `name` + "`" + ` if absent."
-  as: String
-  "The id or uid of its node; default the node of the volume if that is HEALTHY, else any."
-  nodeId: ID
-  "Whether to leave out the volumes that were backed up together with it. ` + "`" + `as` + "`" + ` implies this."
-  alone: Boolean
+"""
+A request of the server to an agent. Exactly one of ` + "`" + `log` + "`" + `, ` + "`" + `check` + "`" + ` and ` + "`" + `exec` + "`" + ` is set; if none is, the agent is too old
+for the request. An agent with the feature ` + "`" + `moved-port` + "`" + ` also gets requests with the id 0: it then fetches its
+assignments, and sends no response.
+"""
+type AgentRequest {
+  "The id of the request, which the response repeats."
+  id: Int64!
+  "A request to read a log."
+  log: LogRequest
+  "The result of a TTL check that a service reported."
+  check: CheckRequest
+  "A request to run a command in a machine."
+  exec: ExecRequest
 }
 
-"The result of ` + "`" + `restoreVolume` + "`" + `."
-type RestoreVolumePayload {
-  "The job."
-  job: VolumeJob
-  "The revision at which the change was committed."
-  revision: Int64!
+"The result of a TTL check that a service reported."
+type CheckRequest {
+  "The id of the service."
+  service: ID!
+  "The name of the check."
+  check: String!
+  "The result."
+  status: CheckStatus!
+  "Details for people."
+  output: String!
+}
+
+"A command to run in a machine."
+type ExecRequest {
+  "The session that the agent connects the command's streams to."
+  session: ID!
+  "The machine name."
+  machine: String!
+  "The command."
+  command: [String!]!
+  "Environment variables in addition to the default ones."
+  env: Map!
+  "The user in the machine that runs the command; empty for root."
+  user: String!
+  "The working directory in the machine; empty for ` + "`" + `/` + "`" + `."
+  dir: String!
+  "Whether the command gets a terminal."
+  terminal: Boolean!
+  "The number of lines of the terminal."
+  rows: Int!
+  "The number of columns of the terminal."
+  columns: Int!
+  "Whether to add a busybox at the end of ` + "`" + `PATH` + "`" + `."
+  tools: Boolean!
+}
+
+"A request to read a log."
+type LogRequest {
+  "The machine name."
+  machine: String!
+  "The id of a service in the machine; empty for the console of the machine."
+  process: String!
+  "The position to start at, in bytes; negative to start with the last ` + "`" + `tail` + "`" + ` lines."
+  offset: Int64!
+  "The number of lines; negative for all retained output."
+  tail: Int!
+  "The maximum number of bytes to return."
+  limit: Int!
+  "Whether to wait a few seconds for new output."
+  wait: Boolean!
+}
+
+"The response to a request from ` + "`" + `agentRequests` + "`" + `."
+input AnswerAgentRequestInput {
+  "The uid of the node."
+  uid: ID!
+  "The incarnation that the agent registered with."
+  incarnation: Int64!
+  "The id of the request."
+  id: Int64!
+  "The position of the data in the log, in bytes."
+  offset: Int64! = 0
+  "The data from the log, at most 32 KiB."
+  data: Bytes
+  "The size of the log in bytes."
+  end: Int64! = 0
+  "Whether the machine has ended and the log is complete."
+  ended: Boolean! = false
+  "The error code if the request failed."
+  code: ErrorCode
+  "The error message if the request failed."
+  message: String! = ""
+}
+
+"The result of ` + "`" + `answerAgentRequest` + "`" + `."
+type AnswerAgentRequestPayload {
+  "Whether a caller was still waiting for the response."
+  wanted: Boolean!
+}
+
+"Everything that a node has to run."
+type Assignments {
+  """
+  The opaque identity of the history that ` + "`" + `desiredRevision` + "`" + ` belongs to. The agent stores it with each machine and
+  returns it in its reports.
+  """
+  epoch: String!
+  "The revision of these assignments."
+  desiredRevision: Int64!
+  "The subnet of the node's instances, a /24 in CIDR notation. Its first address is that of the node."
+  subnet: String!
+  "All instances that the node has to run, stop or remove."
+  instances: [Assignment!]!
+  "The names of the volumes that the node has to delete."
+  removeVolumes: [String!]!
+  "The work on volumes. The node cancels a task that is no longer listed."
+  volumeTasks: [VolumeTask!]!
+  "The volumes that the node has or needs, if it has the feature ` + "`" + `volume-ids` + "`" + `."
+  volumes: [VolumeAssignment!]!
+}
+
+"The networks of the cluster, as a node needs them for routing."
+type Peers {
+  "A tag that changes with the content, but not when the server restarts."
+  tag: String!
+  "The network of all instances of the cluster, in CIDR notation."
+  network: String!
+  "The subnet of the node's own instances, in CIDR notation."
+  subnet: String!
+  "The other nodes, sorted by id."
+  nodes: [Peer!]!
+}
+
+"The difference between the peers of a node at an earlier tag and now."
+type PeerChanges {
+  "The tag of the peers after these changes."
+  tag: String!
+  "The network of all instances of the cluster, in CIDR notation."
+  network: String!
+  "The subnet of the node's own instances, in CIDR notation."
+  subnet: String!
+  "Whether ` + "`" + `nodes` + "`" + ` has all peers. The server sends all when it does not know the earlier tag, as after a restart."
+  complete: Boolean!
+  "The new and changed peers, or all of them, sorted by id."
+  nodes: [Peer!]!
+  "The ids of the nodes that are no longer peers, sorted."
+  gone: [ID!]!
+}
+
+"Another node and the subnet of its instances."
+type Peer {
+  "The id of the node."
+  id: ID!
+  "The IP address of the node."
+  addr: String!
+  "The subnet of its instances, in CIDR notation."
+  subnet: String!
+}
+
+"The requested state of an instance."
+type Assignment {
+  "The id of the instance."
+  id: ID!
+  "The number of the requested start."
+  generation: Int64!
+  "The machine name to use."
+  machine: String!
+  "The requested status."
+  desired: DesiredStatus!
+  "Whether this generation ended by itself and must not be started again."
+  ended: Boolean!
+  "The name of the instance."
+  name: String!
+  "The name of the image to create the instance from."
+  baseImage: String!
+  "The digest of the server's image to use; empty for a local image of the node."
+  imageDigest: String!
+  "The command to run; empty for the default of the image."
+  command: [String!]!
+  "The environment variables."
+  env: Map!
+  "The CPU limit in percent of one core."
+  cpuLimit: Int!
+  "The memory limit in MiB."
+  memLimitMb: Int!
+  "The IP address of the instance."
+  addr: String!
+  "The volumes and host directories that are mounted into the instance."
+  volumes: [VolumeMount!]!
+  "The limit of the instance's own disk, in MiB; 0 for no limit."
+  diskLimitMb: Int!
+  "How long the services of the instance continue to run before the requested stop, restart or removal."
+  drain: Duration!
+  "The services in the instance."
+  services: [ServiceAssignment!]!
+  "The entrypoint that replaces that of an OCI image; null for none."
+  entrypoint: [String!]
+  "Whether the instance was launched for a service, so that the entrypoint of an OCI image must not run."
+  idle: Boolean!
+  "The Linux capabilities to add; null for none."
+  capabilities: [String!]
+  "How long the instance may run, counted from the request for these assignments; 0s for no limit."
+  lease: Duration!
+  "The runtime settings of the service for which the instance was launched."
+  runtime: Runtime!
+}
+
+"The requested state of a service."
+type ServiceAssignment {
+  "The id of the service."
+  id: ID!
+  "The number of the requested start."
+  generation: Int64!
+  "The name of the service."
+  name: String!
+  "The requested status."
+  desired: DesiredStatus!
+  "Whether the service ended by itself or cannot run, and must not be started again."
+  ended: Boolean!
+  "Whether the process is started by something other than muster, which then only checks it."
+  announced: Boolean!
+  "The URL of the service's files; empty if there are none."
+  deployUrl: String!
+  "The expected SHA-256 checksum of the service's files; empty for any."
+  sha256: String!
+  "The command to run; empty for the downloaded executable."
+  command: [String!]!
+  "The environment variables."
+  env: Map!
+  "The user in the instance that runs the command; empty for an unprivileged one."
+  user: String!
+  "The working directory in the instance; empty for the directory of the service's files."
+  dir: String!
+  "The port of the service in the instance; 0 for none."
+  port: Int!
+  "The port of the node that is forwarded to the service; null for none."
+  publish: Published
+  "The health checks of the service."
+  checks: [Check!]!
+  "The restart policy."
+  restart: RestartPolicy!
+  "How long the process continues to run before the requested stop, restart or removal."
+  drain: Duration!
+  "The environment variables whose values the registry has lost. Only the running process has them."
+  missingEnv: [String!]!
+  "A description of the service for the registry. The agent stores it and returns it in each report."
+  record: String!
+  "The signal that asks the process to end; empty for SIGTERM."
+  stopSignal: String!
+  "The id of the app whose replicas on the node share the node port; empty if the port is the service's own."
+  sharedPort: ID!
+  "Whether the service is a replica that must get no requests yet."
+  standby: Boolean!
+  "Further settings that the node applies."
+  runtime: Runtime!
 }
 
 "The input of ` + "`" + `verifyVolumeBackup` + "`" + `."
 input VerifyVolumeBackupInput {
   "The name of the volume."
   name: String!
-}
-
-"The result of ` + "`" + `verifyVolumeBackup` + "`" + `."
-type VerifyVolumeBackupPayload {
-  "The job."
-  job: VolumeJob
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The input of ` + "`" + `scanVolumeBackups` + "`" + `."
-input ScanVolumeBackupsInput {
-  "The name of the volume."
-  name: String!
-}
-
-"The result of ` + "`" + `scanVolumeBackups` + "`" + `."
-type ScanVolumeBackupsPayload {
-  "The job."
-  job: VolumeJob
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The input of ` + "`" + `cancelVolumeJob` + "`" + `."
-input CancelVolumeJobInput {
-  "The id of the job."
-  id: ID!
-}
-
-"The result of ` + "`" + `cancelVolumeJob` + "`" + `."
-type CancelVolumeJobPayload {
-  "The job."
-  job: VolumeJob
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The input of ` + "`" + `scheduleVolumeBackups` + "`" + `."
-input ScheduleVolumeBackupsInput {
-  "The name of the volume."
-  name: String!
-  "The interval, at least 10s; 0s for no schedule."
-  every: Duration!
-}
-
-"The result of ` + "`" + `scheduleVolumeBackups` + "`" + `."
-type ScheduleVolumeBackupsPayload {
-  "The record of the volume; null if it has neither a schedule nor backups."
-  record: VolumeRecord
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The input of ` + "`" + `recoverApp` + "`" + `."
-input RecoverAppInput {
-  "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
-  id: ID!
-  "The id of a backup, which also selects those made together with it; the newest if absent."
-  backup: String
-  "The id or uid of the new node; default any that fits."
-  nodeId: ID
-  "Whether to start with empty volumes instead of backups."
-  empty: Boolean
-}
-
-"The result of ` + "`" + `recoverApp` + "`" + `."
-type RecoverAppPayload {
-  "The app."
-  app: App
-  "The restores for which the replicas wait."
-  jobs: [VolumeJob!]!
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The input of ` + "`" + `setVolumeBackupKey` + "`" + `."
-input SetVolumeBackupKeyInput {
-  "The key of existing backups, 12 to 256 bytes; if absent, the server creates one."
-  key: String
-  "Whether to replace another key, without which its backups cannot be read."
-  replace: Boolean
-}
-
-"The result of ` + "`" + `setVolumeBackupKey` + "`" + `."
-type SetVolumeBackupKeyPayload {
-  "The key. Without it, nobody can read the backups: store it outside of the cluster."
-  key: String
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"The input of ` + "`" + `revealVolumeBackupKey` + "`" + `."
-input RevealVolumeBackupKeyInput {
-  "Why the key is needed, for the audit."
-  reason: String
-}
-
-"The result of ` + "`" + `revealVolumeBackupKey` + "`" + `."
-type RevealVolumeBackupKeyPayload {
-  "The key. Without it, nobody can read the backups: store it outside of the cluster."
-  key: String
-  "The revision at which the change was committed."
-  revision: Int64!
-}
-
-"What a drain would do with an instance."
-type Move {
-  "The id of the instance."
-  instance: ID!
-  "The name of the instance."
-  name: String!
-  "Its app, as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `; empty if it is no replica."
-  app: String!
-  "What would happen to it."
-  action: MoveAction!
-  "The node of its replacement; empty if it stays."
-  node: ID!
-  "For STAY: why it cannot move."
-  reason: String!
-}
-
-"The effect of a drain on an instance."
-enum MoveAction {
-  "A replacement is healthy and published before the replica ends."
-  MOVE
-  "The replica ends before its replacement starts."
-  STOP_FIRST
-  "The instance runs until it ends, or until the deadline of the drain."
-  STAY
-}
-
-"How volumes are backed up; see ` + "`" + `DeployAppInput` + "`" + `."
-type BackupPolicy {
-  "The interval between backups; 0s for no schedule."
-  every: Duration!
-  "The number of the newest backups to retain."
-  keep: Int!
-  "The number of days whose last backup is retained too."
-  keepDays: Int!
-  "The longest time for which writers are paused; 0s for never."
-  pause: Duration!
-  "The command that runs before each backup; empty for none."
-  before: [String!]!
-  "The command that runs after each backup; empty for none."
-  after: [String!]!
-  "The interval between test restores of scheduled backups; 0s for none."
-  verifyEvery: Duration!
-}
-
-"What the server knows of a volume that belongs to an app or has backups. It outlasts the volume and its node."
-type VolumeRecord {
-  "The name of the volume."
-  name: String!
-  "The app whose policy applies, as ` + "`" + `NAME` + "`" + ` or ` + "`" + `PROJECT/NAME` + "`" + `; empty for none."
-  app: String!
-  "The interval between backups; 0s for no schedule."
-  every: Duration!
-  "The backups as the last job has found them, newest first."
-  backups: [VolumeBackup!]!
-  "The time at which the last backup was started; null for never."
-  attemptedAt: Time
-  "Why the last backup has failed, or why none can be started; empty otherwise."
-  failure: String!
-  "The result of the last test restore; null for none."
-  verification: Verification
-  "The copies that restores have replaced, until they are removed."
-  kept: [KeptVolume!]!
-  "The revision of its last change."
-  revision: Int64!
-  "The id of the volume that its app must have; empty if unknown."
-  volumeId: String!
-  "The app that used the volume first, which may have been removed since; empty for none."
-  owner: String!
-  "The time for which the last backup has paused the writers."
-  paused: Duration!
-}
-
-"A backup of a volume."
-type VolumeBackup {
-  "The first 8 digits of the id of restic's snapshot."
-  id: String!
-  "The time of the data: the backup has everything that was written before."
-  at: Time!
-  "The size of the files in bytes; 0 if unknown."
-  size: Int64!
-  "The id of the volume that was backed up; empty if unknown."
-  volumeId: String!
 }
 
 "A backup of a volume, as an agent has found it."
@@ -14657,140 +15343,6 @@ input VolumeBackupInput {
   size: Int64!
   "The id of the volume that was backed up; absent if unknown."
   volumeId: String
-}
-
-"A volume that a restore has replaced. It may have data that is newer than the backup."
-type KeptVolume {
-  "Its new name."
-  name: String!
-  "The id of its node."
-  node: ID!
-}
-
-"The result of a test restore."
-type Verification {
-  "Whether it has succeeded."
-  restorable: Boolean!
-  "Whether a replica of the app has passed its checks with the data."
-  checked: Boolean!
-  "The id of the backup; empty if none was reached."
-  backup: String!
-  "The time of that backup."
-  dataAt: Time
-  "The time at which the test ended."
-  at: Time!
-  "How long the restore and the checks took."
-  took: Duration!
-  "Why it has failed."
-  reason: String!
-}
-
-"Work on volumes of one node. It continues after a restart of the server or the agent."
-type VolumeJob {
-  "The id of the job, such as ` + "`" + `job-1` + "`" + `; never reused."
-  id: ID!
-  "Its purpose."
-  kind: VolumeJobKind!
-  "The status."
-  status: VolumeJobStatus!
-  "What it does, or why it has failed."
-  statusReason: String!
-  "The id of its node."
-  node: ID!
-  "The id of the app whose volumes these are; empty for none."
-  appId: ID!
-  "The volumes."
-  volumes: [JobVolume!]!
-  "How long a backup has paused the instances."
-  paused: Duration!
-  "The time of its creation."
-  createdAt: Time!
-  "The time at which it stopped waiting."
-  startedAt: Time
-  "The time at which it succeeded or failed."
-  endedAt: Time
-  "The revision of its last change."
-  revision: Int64!
-}
-
-"A volume in a job."
-type JobVolume {
-  "The name of the volume."
-  name: String!
-  "The id of the backup that was requested, created or restored; empty until it is known."
-  backup: String!
-  "The time of that backup, once it is known."
-  dataAt: Time
-  "The name under which it is restored."
-  as: String!
-  "The new name of a volume that has the name ` + "`" + `as` + "`" + `."
-  keptAs: String!
-  "The volume into which the backup is downloaded."
-  temporary: String!
-  "The id of the volume to back up or set aside; empty if it has none. The job leaves other directories alone."
-  volumeId: String!
-}
-
-"The purpose of a job."
-enum VolumeJobKind {
-  "It backs volumes up, and deletes the backups that are not retained."
-  BACKUP
-  "It restores backups as volumes."
-  RESTORE
-  "It restores backups into temporary volumes, and runs the app's checks with them."
-  VERIFY
-  "It reads the list of backups from the repository."
-  SCAN
-  "It renames a volume that was restored on another node, however long its own node stays away."
-  SET_ASIDE
-}
-
-"The status of a job."
-enum VolumeJobStatus {
-  "An earlier job uses the same repository."
-  WAITING
-  "Its node works on it."
-  RUNNING
-  "It is done."
-  SUCCEEDED
-  "It has failed or was cancelled."
-  FAILED
-}
-
-"A page of records."
-type VolumeRecordConnection {
-  "The records with their cursors."
-  edges: [VolumeRecordEdge!]!
-  "The position of the page."
-  pageInfo: PageInfo!
-  "The number of all records."
-  totalCount: Int!
-}
-
-"A record with its cursor."
-type VolumeRecordEdge {
-  "The value for ` + "`" + `after` + "`" + ` to continue behind it."
-  cursor: String!
-  "The record."
-  node: VolumeRecord!
-}
-
-"A page of jobs."
-type VolumeJobConnection {
-  "The jobs with their cursors."
-  edges: [VolumeJobEdge!]!
-  "The position of the page."
-  pageInfo: PageInfo!
-  "The number of all jobs."
-  totalCount: Int!
-}
-
-"A job with its cursor."
-type VolumeJobEdge {
-  "The value for ` + "`" + `after` + "`" + ` to continue behind it."
-  cursor: String!
-  "The job."
-  node: VolumeJob!
 }
 
 "A step of a job on its node. Each may be repeated after an interruption."
@@ -14849,421 +15401,53 @@ input VolumeResultInput {
   backups: [VolumeBackupInput!]
 }
 
-"How much attention an object needs."
-enum Severity {
-  "It works."
-  OK
-  "It does not run or takes no work, on purpose."
-  IDLE
-  "It is starting, ending or being updated, without a sign of trouble."
-  BUSY
-  "It works in part, or waits for a decision."
-  WARNING
-  "It does not work."
-  CRITICAL
-}
+# --- errors and pages ---------------------------------------------------------
 
-"""
-The explanation of an object's state. ` + "`" + `muster why` + "`" + ` and the console show it. Its sentences are for people, and their
-wording may change. In a subscription and in a ` + "`" + `Change` + "`" + `, other objects and heartbeats count as they are now.
-"""
-type Why {
-  "The kind of the object. CLUSTER is the cluster itself or one of its conditions."
-  kind: ChangeKind!
-  "The id of the object. Empty for the cluster."
-  id: ID!
-  "The name of the object."
-  name: String!
-  "Status and health in one word, such as HEALTHY, STARTING, DEGRADED, UNREACHABLE or STUCK. More words may be added."
-  state: String!
-  "How much attention the object needs."
-  severity: Severity!
-  "Whether its node is silent, so that its status is what the node said last."
-  stale: Boolean!
-  "Whether it runs as it should, on a node without problems."
-  well: Boolean!
-  "The state in one sentence."
-  summary: String!
-  "The reasons, one sentence each. Output that a sentence quotes follows on further lines."
-  because: [String!]!
-  "What was observed. Null if the object is healthy."
-  evidence: Evidence
-  "The change that caused the state. It may be one of the object's node, instance, replica or release."
-  cause: Change
-  "What an operator can do, in the order in which to try it."
-  remedies: [Remedy!]!
-  "Of the cluster: its problems, worst first. A silent node stands for its instances, and an app for its replicas."
-  problems(
-    "The number of problems, 1 to 100."
-    first: Int = 20
-  ): [Why!]!
-  "Of the cluster: the number of all its problems."
-  problemCount: Int!
-  "The latest changes of the object, newest first."
-  changes(
-    "The number of changes, 1 to 100."
-    first: Int = 10
-  ): [Change!]!
-}
-
-"Something that an operator can do about the state of an object."
-type Remedy {
-  "A few words for a button."
-  title: String!
-  "The advice as a sentence."
-  text: String!
-  "The remedy as a shell command. Empty if there is none."
-  command: String!
-  "The machine on which to run the command, as root. Empty: wherever muster is logged in."
-  host: String!
-  "The remedy as a complete GraphQL mutation. Empty if the API cannot do it."
-  mutation: String!
-  "The role that the mutation needs. Null without a mutation."
-  requires: Role
-  "What the mutation ends, replaces or deletes. If it is not empty, ask before sending the mutation."
-  affects: String!
-  "The id of a node, instance, service or app whose explanation or output says more. Empty if there is none."
-  object: ID!
-}
-
-"One line about a node, an instance, a service or an app. Fields that do not apply are empty or 0."
-type Summary {
-  "NODE, INSTANCE, SERVICE or APP."
-  kind: ChangeKind!
-  "The id of the object. It is unique within its kind."
-  id: ID!
-  "The name of the object."
-  name: String!
-  "As ` + "`" + `Why.state` + "`" + `."
-  state: String!
-  "As ` + "`" + `Why.severity` + "`" + `."
-  severity: Severity!
-  "As ` + "`" + `Why.stale` + "`" + `."
-  stale: Boolean!
-  "The main reason for the state."
-  reason: String!
-  "The node of an instance or service."
-  nodeId: ID!
-  "The instance of a service."
-  instanceId: ID!
-  "The app of a replica, and of its instance."
-  appId: ID!
-  "The image of an instance, service or app."
-  image: String!
-  "The address of a node or instance, or the address and port of a service."
-  address: String!
-  "The release of a replica, or the one that an app aims for."
-  release: Int!
-  "The ready replicas of an app."
-  ready: Int!
-  "The wanted replicas of an app, the instances of a node, the services of an instance, or the restarts of a service."
-  count: Int!
-  "The CPU limit of an instance, or what is reserved on a node, in percent of one core."
-  cpuPercent: Int!
-  "What a node offers, in percent of one core."
-  cpuCapacity: Int!
-  "The memory limit of an instance, or what is reserved on a node, in MiB."
-  memoryMb: Int!
-  "What a node offers, in MiB."
-  memoryCapacityMb: Int!
-}
-
-"An event of the subscription ` + "`" + `overview` + "`" + `."
-type Overview {
-  "The time of the server."
-  at: Time!
-  "True in the first event: discard the summaries of an earlier subscription."
-  reset: Boolean!
-  "The cursor to resume after. Null if the next event continues this one."
-  cursor: Cursor
-  "Summaries that are new or differ, at most 500."
-  updated: [Summary!]!
-  "The last summaries of objects that have ended for good."
-  removed: [Summary!]!
-  "The changes since the last event, oldest first, at most 500."
-  changes: [Change!]!
-  "Whether changes before these are missing, because the log no longer has them."
-  gap: Boolean!
-  "Whether an access key or a join token has changed. Always false unless the caller is an ADMIN."
-  accessChanged: Boolean!
-  "The explanation of the cluster. Null if it is as before."
-  why: Why
-}
-
-"""
-The cluster as it was. Fields that lead to other objects stay in that time. The change log has no secrets, output, usage
-or heartbeats, and of the conditions of the cluster only BRAKE, EXPIRY_POSTPONED, RESTORED and those of volumes.
-"""
-type State {
-  "The position in the change log."
-  cursor: Cursor!
-  "The requested time, or else that of the newest change of an object in this state."
-  at: Time!
-  "Returns a node, or null if it does not exist."
-  node(
-    "The id (name) or the uid of the node."
-    id: ID!
-  ): Node
-  "Lists nodes, sorted by id."
-  nodes(
-    "Return only nodes that match every given field."
-    filter: NodeFilter
-    "The maximum number of results, from 1 to 100; 20 by default."
-    first: Int = 20
-    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
-    after: String
-  ): NodeConnection
-  "Returns an instance, or null if it does not exist."
-  instance(
-    "The id or name of the instance, such as ` + "`" + `i-1` + "`" + `."
-    id: ID!
-  ): Instance
-  "Lists instances, sorted by the number in their id."
-  instances(
-    "Return only instances that match every given field."
-    filter: InstanceFilter
-    "The maximum number of results, from 1 to 100; 20 by default."
-    first: Int = 20
-    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
-    after: String
-  ): InstanceConnection
-  "Returns a service, or null if it does not exist."
-  service(
-    "The id or name of the service, such as ` + "`" + `svc-1` + "`" + `."
-    id: ID!
-  ): Service
+"The kind of an error, in ` + "`" + `errors[].extensions.code` + "`" + `. The message of the error says what to do next."
+enum ErrorCode {
+  "The input is invalid; ` + "`" + `extensions.field` + "`" + ` names the field."
+  INVALID
+  "The request has no valid access key."
+  UNAUTHENTICATED
+  "The role or the scope of the access key does not allow this."
+  FORBIDDEN
+  "The object does not exist."
+  NOT_FOUND
+  "The node is not registered. The agent has to call ` + "`" + `registerNode` + "`" + ` again."
+  UNKNOWN_NODE
+  "The name is already in use."
+  ALREADY_EXISTS
+  "Another running agent uses the identity of this node."
+  DUPLICATE_IDENTITY
+  "A newer agent has taken over this identity. The caller must not register again."
+  SUPERSEDED
+  "The request conflicts with the state of the object, or its ` + "`" + `requestId` + "`" + ` was used with another input."
+  CONFLICT
+  "No node fits; ` + "`" + `extensions.nodes` + "`" + ` has the reason of each node."
+  NO_CAPACITY
+  "A limit of the server is reached; ` + "`" + `extensions.limit` + "`" + ` names it."
+  LIMIT
+  "The server could not complete the request. A mutation may still have happened: retry it with the same ` + "`" + `requestId` + "`" + `."
+  UNAVAILABLE
   """
-  Lists services, sorted by the number in their id. Removed services are included only if the filter selects their
-  status.
+  The cursor is older than the change log or belongs to another history. Read the lists again; ` + "`" + `extensions.oldest` + "`" + ` is
+  the oldest valid cursor.
   """
-  services(
-    "Return only services that match every given field."
-    filter: ServiceFilter
-    "The maximum number of results, from 1 to 100; 20 by default."
-    first: Int = 20
-    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
-    after: String
-  ): ServiceConnection
-  "Returns an app, or null. A key that is limited to some nodes sees no apps."
-  app(
-    "The id of the app, its name in the project ` + "`" + `main` + "`" + `, or ` + "`" + `PROJECT/NAME` + "`" + `."
-    id: ID!
-  ): App
-  "Lists apps, oldest first."
-  apps(
-    "Return only apps that match every given field."
-    filter: AppFilter
-    "The maximum number of results, from 1 to 100; 20 by default."
-    first: Int = 20
-    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
-    after: String
-  ): AppConnection
-  """
-  Lists the volumes of all nodes, sorted by name. A name usually identifies one volume in the cluster; it is ambiguous
-  only if several nodes already had a volume of that name when they joined.
-  """
-  volumes(
-    "Return only volumes on this node: its id or uid."
-    nodeId: ID
-    "The maximum number of results, from 1 to 100; 20 by default."
-    first: Int = 20
-    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
-    after: String
-  ): VolumeConnection
-  "Lists the records of volumes, sorted by name."
-  volumeRecords(
-    "The maximum number of results, from 1 to 100; 20 by default."
-    first: Int = 20
-    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
-    after: String
-  ): VolumeRecordConnection
-  "Lists the jobs of volumes, oldest first. Those that have ended are retained as long as terminated instances."
-  volumeJobs(
-    "The maximum number of results, from 1 to 100; 20 by default."
-    first: Int = 20
-    "Continue after this cursor: the ` + "`" + `endCursor` + "`" + ` of the previous page."
-    after: String
-  ): VolumeJobConnection
-  "Explains a node, an instance, a service, an app or the cluster. Null if the object does not exist."
-  why(
-    "The id or name of the object. Without it, the cluster."
-    id: ID
-  ): Why
-  "Returns the resource usage of an object over time. The server keeps it in memory only, so a restart loses it."
-  usageHistory(
-    "The id or name of a node, an instance or an app. For a service, the usage is that of its instance."
-    id: ID!
-    "How far to look back, at most 24h."
-    span: Duration = "1h"
-  ): UsageHistory
+  COMPACTED
+  "The server has a defect; ` + "`" + `extensions.reference` + "`" + ` identifies the error in its log."
+  INTERNAL
 }
 
-"A point in the change log. Give exactly one field."
-input Moment {
-  "After the change with this cursor."
-  cursor: Cursor
-  "At this time."
-  time: Time
-}
-
-"How an object differs between two moments."
-enum DifferenceKind {
-  "It exists only at the second moment."
-  ADDED
-  "Some of its fields differ."
-  CHANGED
-  "It exists only at the first moment."
-  DELETED
-}
-
-"An object that differs between two moments."
-type Difference {
-  "How it differs."
-  kind: DifferenceKind!
-  "Its newest change at the first moment, with the whole object. Null if it was ADDED."
-  before: Change
-  "Its newest change at the second moment. Null if it was DELETED."
-  after: Change
-  "The stored fields that differ. Lists are written as JSON. Empty unless it was CHANGED."
-  fields: [FieldChange!]!
-}
-
-"A page of differences."
-type DifferenceConnection {
-  "The differences with their cursors."
-  edges: [DifferenceEdge!]!
-  "Whether more pages exist."
-  pageInfo: PageInfo!
-  "The number of all objects that differ."
-  totalCount: Int!
-}
-
-"A difference with its cursor."
-type DifferenceEdge {
-  "Pass it as ` + "`" + `after` + "`" + ` to continue after this difference."
-  cursor: String!
-  "The difference."
-  node: Difference!
-}
-
-"Selects entries of the timeline."
-input TimelineFilter {
-  "Include changes."
-  changes: Boolean = true
-  "Include audit entries."
-  audit: Boolean = true
-  "Only changes of these kinds, and no audit entries."
-  kinds: [ChangeKind!]
-  "Only entries about the object with this id or name."
-  objectId: ID
-  "Only entries with this text in an id, name, status, action, reason or actor. The case of ASCII letters is ignored."
-  text: String
-  "Only entries from this time on."
-  since: Time
-  "Only entries up to this time."
-  until: Time
-}
-
-"A change or an audit entry."
-type TimelineEntry {
-  "When it happened."
-  at: Time!
-  "The change, or null."
-  change: Change
-  "The audit entry, or null."
-  audit: AuditEntry
-}
-
-"A page of the timeline."
-type TimelineConnection {
-  "The entries with their cursors."
-  edges: [TimelineEdge!]!
-  "Whether more pages exist."
-  pageInfo: PageInfo!
-}
-
-"An entry of the timeline with its cursor."
-type TimelineEdge {
-  "Pass it as ` + "`" + `after` + "`" + ` to continue with older entries."
-  cursor: String!
-  "The entry."
-  node: TimelineEntry!
-}
-
-"The resource usage of an object over time. That of an app is the sum of its replicas."
-type UsageHistory {
-  "The time that a point covers: 10s within the last 10 minutes, 1m within the last hour, and otherwise 10m."
-  step: Duration!
-  "The points, oldest first. A step without a report has none."
-  points: [UsagePoint!]!
-}
-
-"The average usage in one step."
-type UsagePoint {
-  "The beginning of the step."
-  at: Time!
-  "CPU, in percent of one core."
-  cpuPercent: Float!
-  "Memory, in MiB."
-  memoryMb: Int!
-}
-
-"One of the servers of a cluster, as the leader sees it."
-type Server {
-  "The name of the server."
-  name: String!
-  "The host and port at which the other servers and clients reach it."
-  address: String!
-  "The part that it plays."
-  role: ServerRole!
-  "Whether it answers and has all changes."
-  status: ServerStatus!
-  "Whether it votes in elections, and counts for the majority that must store each change."
-  votes: Boolean!
-  "Its version of muster; empty if it has not answered."
-  version: String!
-  "The time of its last answer; null if it has not answered this leader."
-  lastContact: Time
-  "What is wrong with it, such as a full disk or a clock that differs."
-  problems: [String!]!
-  "Whether it is the next one to upgrade. Set only while versions differ, and no server is away or behind."
-  upgradeNext: Boolean!
-}
-
-"The part that a server plays."
-enum ServerRole {
-  "It runs the registry. The other servers forward requests to it."
-  LEADER
-  "It has all data, votes, and can take over."
-  FOLLOWER
-  "It receives all data, and neither votes nor takes over: it is the second of two, or has just joined."
-  COPY
-  "It stores only the recent log, and answers no clients."
-  VOTE_ONLY
-}
-
-"The state of a server."
-enum ServerStatus {
-  "It has all changes and files, except those of the last seconds."
-  CURRENT
-  "It is copying changes or files."
-  BEHIND
-  "It answers, but cannot store or apply changes."
-  FAILING
-  "It does not answer."
-  UNREACHABLE
-}
-
-"The server to remove."
-input RemoveServerInput {
-  "The name of the server."
-  name: String!
-}
-
-"The result of ` + "`" + `removeServer` + "`" + `."
-type RemoveServerPayload {
-  "The revision at which the removal was recorded in the audit log."
-  revision: Int64!
+"The position of a page in a list."
+type PageInfo {
+  "Whether results follow after this page."
+  hasNextPage: Boolean!
+  "Whether there are results before this page."
+  hasPreviousPage: Boolean!
+  "The cursor of the first result; null on an empty page."
+  startCursor: String
+  "The cursor of the last result, to request the next page with; null on an empty page."
+  endCursor: String
 }
 `, BuiltIn: false},
 }
@@ -15539,6 +15723,8 @@ func (ec *executionContext) childFields_Assignment(ctx context.Context, field gr
 		return ec.fieldContext_Assignment_capabilities(ctx, field)
 	case "lease":
 		return ec.fieldContext_Assignment_lease(ctx, field)
+	case "runtime":
+		return ec.fieldContext_Assignment_runtime(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Assignment", field.Name)
 }
@@ -17227,6 +17413,8 @@ func (ec *executionContext) childFields_ReleaseSpec(ctx context.Context, field g
 		return ec.fieldContext_ReleaseSpec_stableFor(ctx, field)
 	case "drainFor":
 		return ec.fieldContext_ReleaseSpec_drainFor(ctx, field)
+	case "runtime":
+		return ec.fieldContext_ReleaseSpec_runtime(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ReleaseSpec", field.Name)
 }
@@ -17509,6 +17697,14 @@ func (ec *executionContext) childFields_RotateCertificateAuthorityPayload(ctx co
 	return nil, fmt.Errorf("no field named %q was found under type RotateCertificateAuthorityPayload", field.Name)
 }
 
+func (ec *executionContext) childFields_Runtime(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "stopGrace":
+		return ec.fieldContext_Runtime_stopGrace(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type Runtime", field.Name)
+}
+
 func (ec *executionContext) childFields_ScaleAppPayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "app":
@@ -17689,6 +17885,8 @@ func (ec *executionContext) childFields_Service(ctx context.Context, field graph
 		return ec.fieldContext_Service_replica(ctx, field)
 	case "why":
 		return ec.fieldContext_Service_why(ctx, field)
+	case "runtime":
+		return ec.fieldContext_Service_runtime(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Service", field.Name)
 }
@@ -17739,6 +17937,8 @@ func (ec *executionContext) childFields_ServiceAssignment(ctx context.Context, f
 		return ec.fieldContext_ServiceAssignment_sharedPort(ctx, field)
 	case "standby":
 		return ec.fieldContext_ServiceAssignment_standby(ctx, field)
+	case "runtime":
+		return ec.fieldContext_ServiceAssignment_runtime(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type ServiceAssignment", field.Name)
 }
@@ -23402,6 +23602,39 @@ func (ec *executionContext) _Assignment_lease(ctx context.Context, field graphql
 
 func (ec *executionContext) fieldContext_Assignment_lease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Duration")
+}
+
+func (ec *executionContext) _Assignment_runtime(ctx context.Context, field graphql.CollectedField, obj *model.Assignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Assignment_runtime(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Runtime, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.Runtime) graphql.Marshaler {
+			return ec.marshalNRuntime2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRuntime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Assignment_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Assignment",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Runtime(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _Assignments_epoch(ctx context.Context, field graphql.CollectedField, obj *model.Assignments) (ret graphql.Marshaler) {
@@ -32692,132 +32925,6 @@ func (ec *executionContext) fieldContext_Mutation_heartbeat(ctx context.Context,
 	return fc, nil
 }
 
-func (ec *executionContext) _Mutation_reportInstances(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_reportInstances(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().ReportInstances(ctx, fc.Args["input"].(model.ReportInstancesInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
-				if err != nil {
-					var zeroVal *ReportInstancesPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *ReportInstancesPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *ReportInstancesPayload) graphql.Marshaler {
-			return ec.marshalOReportInstancesPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReportInstancesPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_reportInstances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ReportInstancesPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_reportInstances_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_answerAgentRequest(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_answerAgentRequest(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().AnswerAgentRequest(ctx, fc.Args["input"].(model.AgentAnswerInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
-				if err != nil {
-					var zeroVal *AnswerAgentRequestPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *AnswerAgentRequestPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *AnswerAgentRequestPayload) graphql.Marshaler {
-			return ec.marshalOAnswerAgentRequestPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAnswerAgentRequestPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_answerAgentRequest(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AnswerAgentRequestPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_answerAgentRequest_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
 func (ec *executionContext) _Mutation_cordonNode(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -33070,69 +33177,6 @@ func (ec *executionContext) fieldContext_Mutation_labelNode(ctx context.Context,
 	return fc, nil
 }
 
-func (ec *executionContext) _Mutation_labelInstance(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_labelInstance(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().LabelInstance(ctx, fc.Args["input"].(model.LabelInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *LabelInstancePayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *LabelInstancePayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *LabelInstancePayload) graphql.Marshaler {
-			return ec.marshalOLabelInstancePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLabelInstancePayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_labelInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_LabelInstancePayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_labelInstance_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
 func (ec *executionContext) _Mutation_removeNode(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -33253,69 +33297,6 @@ func (ec *executionContext) fieldContext_Mutation_forgetNode(ctx context.Context
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Mutation_forgetNode_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_releaseBrake(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_releaseBrake(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().ReleaseBrake(ctx, fc.Args["input"].(ReleaseBrakeInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *ReleaseBrakePayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *ReleaseBrakePayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *ReleaseBrakePayload) graphql.Marshaler {
-			return ec.marshalOReleaseBrakePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReleaseBrakePayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_releaseBrake(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ReleaseBrakePayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_releaseBrake_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -33568,6 +33549,1392 @@ func (ec *executionContext) fieldContext_Mutation_restartInstance(ctx context.Co
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Mutation_restartInstance_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_adoptInstance(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_adoptInstance(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().AdoptInstance(ctx, fc.Args["input"].(AdoptInstanceInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *AdoptInstancePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *AdoptInstancePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *AdoptInstancePayload) graphql.Marshaler {
+			return ec.marshalOAdoptInstancePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAdoptInstancePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_adoptInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AdoptInstancePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_adoptInstance_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_terminateInstance(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_terminateInstance(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().TerminateInstance(ctx, fc.Args["input"].(TerminateInstanceInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *TerminateInstancePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *TerminateInstancePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *TerminateInstancePayload) graphql.Marshaler {
+			return ec.marshalOTerminateInstancePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐTerminateInstancePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_terminateInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_TerminateInstancePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_terminateInstance_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_labelInstance(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_labelInstance(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().LabelInstance(ctx, fc.Args["input"].(model.LabelInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *LabelInstancePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *LabelInstancePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *LabelInstancePayload) graphql.Marshaler {
+			return ec.marshalOLabelInstancePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐLabelInstancePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_labelInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_LabelInstancePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_labelInstance_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_deployService(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_deployService(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().DeployService(ctx, fc.Args["input"].(model.DeployServiceInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *DeployServicePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *DeployServicePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *DeployServicePayload) graphql.Marshaler {
+			return ec.marshalODeployServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐDeployServicePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_deployService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_DeployServicePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_deployService_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_registerService(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_registerService(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RegisterService(ctx, fc.Args["input"].(model.RegisterServiceInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RegisterServicePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RegisterServicePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RegisterServicePayload) graphql.Marshaler {
+			return ec.marshalORegisterServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRegisterServicePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_registerService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RegisterServicePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_registerService_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_startService(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_startService(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().StartService(ctx, fc.Args["input"].(StartServiceInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *StartServicePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *StartServicePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *StartServicePayload) graphql.Marshaler {
+			return ec.marshalOStartServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartServicePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_startService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_StartServicePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_startService_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_stopService(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_stopService(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().StopService(ctx, fc.Args["input"].(StopServiceInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *StopServicePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *StopServicePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *StopServicePayload) graphql.Marshaler {
+			return ec.marshalOStopServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStopServicePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_stopService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_StopServicePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_stopService_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_restartService(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_restartService(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RestartService(ctx, fc.Args["input"].(RestartServiceInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RestartServicePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RestartServicePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RestartServicePayload) graphql.Marshaler {
+			return ec.marshalORestartServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestartServicePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_restartService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RestartServicePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_restartService_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_removeService(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_removeService(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RemoveService(ctx, fc.Args["input"].(RemoveServiceInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RemoveServicePayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RemoveServicePayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RemoveServicePayload) graphql.Marshaler {
+			return ec.marshalORemoveServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveServicePayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_removeService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RemoveServicePayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_removeService_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_reportCheck(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_reportCheck(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().ReportCheck(ctx, fc.Args["input"].(model.ReportCheckInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "REGISTRAR")
+				if err != nil {
+					var zeroVal *ReportCheckPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *ReportCheckPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *ReportCheckPayload) graphql.Marshaler {
+			return ec.marshalOReportCheckPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReportCheckPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_reportCheck(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ReportCheckPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_reportCheck_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_deployApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_deployApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().DeployApp(ctx, fc.Args["input"].(model.DeployAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *DeployAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *DeployAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *DeployAppPayload) graphql.Marshaler {
+			return ec.marshalODeployAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐDeployAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_deployApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_DeployAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_deployApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_scaleApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_scaleApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().ScaleApp(ctx, fc.Args["input"].(model.ScaleAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *ScaleAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *ScaleAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *ScaleAppPayload) graphql.Marshaler {
+			return ec.marshalOScaleAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScaleAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_scaleApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ScaleAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_scaleApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_rollbackApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_rollbackApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RollbackApp(ctx, fc.Args["input"].(model.RollbackAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RollbackAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RollbackAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RollbackAppPayload) graphql.Marshaler {
+			return ec.marshalORollbackAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRollbackAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_rollbackApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RollbackAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_rollbackApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_restartApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_restartApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RestartApp(ctx, fc.Args["input"].(model.RestartAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RestartAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RestartAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RestartAppPayload) graphql.Marshaler {
+			return ec.marshalORestartAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestartAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_restartApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RestartAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_restartApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_stopApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_stopApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().StopApp(ctx, fc.Args["input"].(StopAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *StopAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *StopAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *StopAppPayload) graphql.Marshaler {
+			return ec.marshalOStopAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStopAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_stopApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_StopAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_stopApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_startApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_startApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().StartApp(ctx, fc.Args["input"].(StartAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *StartAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *StartAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *StartAppPayload) graphql.Marshaler {
+			return ec.marshalOStartAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_startApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_StartAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_startApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_removeApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_removeApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().RemoveApp(ctx, fc.Args["input"].(RemoveAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *RemoveAppPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RemoveAppPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RemoveAppPayload) graphql.Marshaler {
+			return ec.marshalORemoveAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAppPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_removeApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RemoveAppPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_removeApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_pauseRollout(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_pauseRollout(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().PauseRollout(ctx, fc.Args["input"].(PauseRolloutInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *PauseRolloutPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *PauseRolloutPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *PauseRolloutPayload) graphql.Marshaler {
+			return ec.marshalOPauseRolloutPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPauseRolloutPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_pauseRollout(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PauseRolloutPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_pauseRollout_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_resumeRollout(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_resumeRollout(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().ResumeRollout(ctx, fc.Args["input"].(ResumeRolloutInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *ResumeRolloutPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *ResumeRolloutPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *ResumeRolloutPayload) graphql.Marshaler {
+			return ec.marshalOResumeRolloutPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐResumeRolloutPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_resumeRollout(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ResumeRolloutPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_resumeRollout_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_register(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_register(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().Register(ctx, fc.Args["input"].(model.RegisterInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "REGISTRAR")
+				if err != nil {
+					var zeroVal *RegisterPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *RegisterPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *RegisterPayload) graphql.Marshaler {
+			return ec.marshalORegisterPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRegisterPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_register(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_RegisterPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_register_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_deregister(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_deregister(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().Deregister(ctx, fc.Args["input"].(model.DeregisterInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "REGISTRAR")
+				if err != nil {
+					var zeroVal *DeregisterPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *DeregisterPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *DeregisterPayload) graphql.Marshaler {
+			return ec.marshalODeregisterPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐDeregisterPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_deregister(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_DeregisterPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_deregister_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Mutation_verifyFeed(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Mutation_verifyFeed(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Mutation().VerifyFeed(ctx, fc.Args["input"].(VerifyFeedInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal *VerifyFeedPayload
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *VerifyFeedPayload
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *VerifyFeedPayload) graphql.Marshaler {
+			return ec.marshalOVerifyFeedPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐVerifyFeedPayload(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Mutation_verifyFeed(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Mutation",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_VerifyFeedPayload(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Mutation_verifyFeed_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -34519,17 +35886,17 @@ func (ec *executionContext) fieldContext_Mutation_removeVolume(ctx context.Conte
 	return fc, nil
 }
 
-func (ec *executionContext) _Mutation_deployService(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+func (ec *executionContext) _Mutation_releaseBrake(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
 		ec.OperationContext,
 		field,
 		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_deployService(ctx, field)
+			return ec.fieldContext_Mutation_releaseBrake(ctx, field)
 		},
 		func(ctx context.Context) (any, error) {
 			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().DeployService(ctx, fc.Args["input"].(model.DeployServiceInput))
+			return ec.Resolvers.Mutation().ReleaseBrake(ctx, fc.Args["input"].(ReleaseBrakeInput))
 		},
 		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
 			directive0 := next
@@ -34537,11 +35904,11 @@ func (ec *executionContext) _Mutation_deployService(ctx context.Context, field g
 			directive1 := func(ctx context.Context) (any, error) {
 				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
 				if err != nil {
-					var zeroVal *DeployServicePayload
+					var zeroVal *ReleaseBrakePayload
 					return zeroVal, err
 				}
 				if ec.Directives.Auth == nil {
-					var zeroVal *DeployServicePayload
+					var zeroVal *ReleaseBrakePayload
 					return zeroVal, errors.New("directive auth is not implemented")
 				}
 				return ec.Directives.Auth(ctx, nil, directive0, requires)
@@ -34550,22 +35917,22 @@ func (ec *executionContext) _Mutation_deployService(ctx context.Context, field g
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v *DeployServicePayload) graphql.Marshaler {
-			return ec.marshalODeployServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐDeployServicePayload(ctx, selections, v)
+		func(ctx context.Context, selections ast.SelectionSet, v *ReleaseBrakePayload) graphql.Marshaler {
+			return ec.marshalOReleaseBrakePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReleaseBrakePayload(ctx, selections, v)
 		},
 		true,
 		false,
 	)
 }
 
-func (ec *executionContext) fieldContext_Mutation_deployService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+func (ec *executionContext) fieldContext_Mutation_releaseBrake(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
 		Field:      field,
 		IsMethod:   true,
 		IsResolver: true,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_DeployServicePayload(ctx, field)
+			return ec.childFields_ReleaseBrakePayload(ctx, field)
 		},
 	}
 	defer func() {
@@ -34575,1032 +35942,24 @@ func (ec *executionContext) fieldContext_Mutation_deployService(ctx context.Cont
 		}
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_deployService_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+	if fc.Args, err = ec.field_Mutation_releaseBrake_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
 	return fc, nil
 }
 
-func (ec *executionContext) _Mutation_registerService(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+func (ec *executionContext) _Mutation_removeServer(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
 		ec.OperationContext,
 		field,
 		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_registerService(ctx, field)
+			return ec.fieldContext_Mutation_removeServer(ctx, field)
 		},
 		func(ctx context.Context) (any, error) {
 			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().RegisterService(ctx, fc.Args["input"].(model.RegisterServiceInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *RegisterServicePayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *RegisterServicePayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *RegisterServicePayload) graphql.Marshaler {
-			return ec.marshalORegisterServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRegisterServicePayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_registerService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RegisterServicePayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_registerService_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_startService(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_startService(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().StartService(ctx, fc.Args["input"].(StartServiceInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *StartServicePayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *StartServicePayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *StartServicePayload) graphql.Marshaler {
-			return ec.marshalOStartServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartServicePayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_startService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_StartServicePayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_startService_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_stopService(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_stopService(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().StopService(ctx, fc.Args["input"].(StopServiceInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *StopServicePayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *StopServicePayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *StopServicePayload) graphql.Marshaler {
-			return ec.marshalOStopServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStopServicePayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_stopService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_StopServicePayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_stopService_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_restartService(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_restartService(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().RestartService(ctx, fc.Args["input"].(RestartServiceInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *RestartServicePayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *RestartServicePayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *RestartServicePayload) graphql.Marshaler {
-			return ec.marshalORestartServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestartServicePayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_restartService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RestartServicePayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_restartService_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_removeService(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_removeService(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().RemoveService(ctx, fc.Args["input"].(RemoveServiceInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *RemoveServicePayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *RemoveServicePayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *RemoveServicePayload) graphql.Marshaler {
-			return ec.marshalORemoveServicePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveServicePayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_removeService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RemoveServicePayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_removeService_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_deployApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_deployApp(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().DeployApp(ctx, fc.Args["input"].(model.DeployAppInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *DeployAppPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *DeployAppPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *DeployAppPayload) graphql.Marshaler {
-			return ec.marshalODeployAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐDeployAppPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_deployApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_DeployAppPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_deployApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_scaleApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_scaleApp(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().ScaleApp(ctx, fc.Args["input"].(model.ScaleAppInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *ScaleAppPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *ScaleAppPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *ScaleAppPayload) graphql.Marshaler {
-			return ec.marshalOScaleAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScaleAppPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_scaleApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ScaleAppPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_scaleApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_rollbackApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_rollbackApp(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().RollbackApp(ctx, fc.Args["input"].(model.RollbackAppInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *RollbackAppPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *RollbackAppPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *RollbackAppPayload) graphql.Marshaler {
-			return ec.marshalORollbackAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRollbackAppPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_rollbackApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RollbackAppPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_rollbackApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_restartApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_restartApp(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().RestartApp(ctx, fc.Args["input"].(model.RestartAppInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *RestartAppPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *RestartAppPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *RestartAppPayload) graphql.Marshaler {
-			return ec.marshalORestartAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRestartAppPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_restartApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RestartAppPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_restartApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_stopApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_stopApp(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().StopApp(ctx, fc.Args["input"].(StopAppInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *StopAppPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *StopAppPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *StopAppPayload) graphql.Marshaler {
-			return ec.marshalOStopAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStopAppPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_stopApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_StopAppPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_stopApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_startApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_startApp(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().StartApp(ctx, fc.Args["input"].(StartAppInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *StartAppPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *StartAppPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *StartAppPayload) graphql.Marshaler {
-			return ec.marshalOStartAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐStartAppPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_startApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_StartAppPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_startApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_removeApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_removeApp(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().RemoveApp(ctx, fc.Args["input"].(RemoveAppInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *RemoveAppPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *RemoveAppPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *RemoveAppPayload) graphql.Marshaler {
-			return ec.marshalORemoveAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveAppPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_removeApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RemoveAppPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_removeApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_pauseRollout(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_pauseRollout(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().PauseRollout(ctx, fc.Args["input"].(PauseRolloutInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *PauseRolloutPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *PauseRolloutPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *PauseRolloutPayload) graphql.Marshaler {
-			return ec.marshalOPauseRolloutPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐPauseRolloutPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_pauseRollout(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PauseRolloutPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_pauseRollout_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_resumeRollout(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_resumeRollout(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().ResumeRollout(ctx, fc.Args["input"].(ResumeRolloutInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *ResumeRolloutPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *ResumeRolloutPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *ResumeRolloutPayload) graphql.Marshaler {
-			return ec.marshalOResumeRolloutPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐResumeRolloutPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_resumeRollout(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ResumeRolloutPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_resumeRollout_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_register(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_register(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().Register(ctx, fc.Args["input"].(model.RegisterInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "REGISTRAR")
-				if err != nil {
-					var zeroVal *RegisterPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *RegisterPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *RegisterPayload) graphql.Marshaler {
-			return ec.marshalORegisterPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRegisterPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_register(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RegisterPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_register_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_deregister(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_deregister(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().Deregister(ctx, fc.Args["input"].(model.DeregisterInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "REGISTRAR")
-				if err != nil {
-					var zeroVal *DeregisterPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *DeregisterPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *DeregisterPayload) graphql.Marshaler {
-			return ec.marshalODeregisterPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐDeregisterPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_deregister(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_DeregisterPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_deregister_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_verifyFeed(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_verifyFeed(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().VerifyFeed(ctx, fc.Args["input"].(VerifyFeedInput))
+			return ec.Resolvers.Mutation().RemoveServer(ctx, fc.Args["input"].(RemoveServerInput))
 		},
 		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
 			directive0 := next
@@ -35608,11 +35967,11 @@ func (ec *executionContext) _Mutation_verifyFeed(ctx context.Context, field grap
 			directive1 := func(ctx context.Context) (any, error) {
 				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
 				if err != nil {
-					var zeroVal *VerifyFeedPayload
+					var zeroVal *RemoveServerPayload
 					return zeroVal, err
 				}
 				if ec.Directives.Auth == nil {
-					var zeroVal *VerifyFeedPayload
+					var zeroVal *RemoveServerPayload
 					return zeroVal, errors.New("directive auth is not implemented")
 				}
 				return ec.Directives.Auth(ctx, nil, directive0, requires)
@@ -35621,22 +35980,22 @@ func (ec *executionContext) _Mutation_verifyFeed(ctx context.Context, field grap
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v *VerifyFeedPayload) graphql.Marshaler {
-			return ec.marshalOVerifyFeedPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐVerifyFeedPayload(ctx, selections, v)
+		func(ctx context.Context, selections ast.SelectionSet, v *RemoveServerPayload) graphql.Marshaler {
+			return ec.marshalORemoveServerPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveServerPayload(ctx, selections, v)
 		},
 		true,
 		false,
 	)
 }
 
-func (ec *executionContext) fieldContext_Mutation_verifyFeed(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+func (ec *executionContext) fieldContext_Mutation_removeServer(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
 		Field:      field,
 		IsMethod:   true,
 		IsResolver: true,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_VerifyFeedPayload(ctx, field)
+			return ec.childFields_RemoveServerPayload(ctx, field)
 		},
 	}
 	defer func() {
@@ -35646,70 +36005,7 @@ func (ec *executionContext) fieldContext_Mutation_verifyFeed(ctx context.Context
 		}
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_verifyFeed_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_reportCheck(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_reportCheck(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().ReportCheck(ctx, fc.Args["input"].(model.ReportCheckInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "REGISTRAR")
-				if err != nil {
-					var zeroVal *ReportCheckPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *ReportCheckPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *ReportCheckPayload) graphql.Marshaler {
-			return ec.marshalOReportCheckPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReportCheckPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_reportCheck(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ReportCheckPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_reportCheck_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+	if fc.Args, err = ec.field_Mutation_removeServer_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -35899,69 +36195,6 @@ func (ec *executionContext) fieldContext_Mutation_rotateAccessKey(ctx context.Co
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Mutation_rotateAccessKey_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Mutation_removeServer(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_removeServer(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().RemoveServer(ctx, fc.Args["input"].(RemoveServerInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
-				if err != nil {
-					var zeroVal *RemoveServerPayload
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *RemoveServerPayload
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *RemoveServerPayload) graphql.Marshaler {
-			return ec.marshalORemoveServerPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐRemoveServerPayload(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Mutation_removeServer(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Mutation",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_RemoveServerPayload(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_removeServer_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -36346,29 +36579,29 @@ func (ec *executionContext) fieldContext_Mutation_createSignIn(ctx context.Conte
 	return fc, nil
 }
 
-func (ec *executionContext) _Mutation_adoptInstance(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+func (ec *executionContext) _Mutation_reportInstances(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
 		ec.OperationContext,
 		field,
 		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_adoptInstance(ctx, field)
+			return ec.fieldContext_Mutation_reportInstances(ctx, field)
 		},
 		func(ctx context.Context) (any, error) {
 			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().AdoptInstance(ctx, fc.Args["input"].(AdoptInstanceInput))
+			return ec.Resolvers.Mutation().ReportInstances(ctx, fc.Args["input"].(model.ReportInstancesInput))
 		},
 		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
 				if err != nil {
-					var zeroVal *AdoptInstancePayload
+					var zeroVal *ReportInstancesPayload
 					return zeroVal, err
 				}
 				if ec.Directives.Auth == nil {
-					var zeroVal *AdoptInstancePayload
+					var zeroVal *ReportInstancesPayload
 					return zeroVal, errors.New("directive auth is not implemented")
 				}
 				return ec.Directives.Auth(ctx, nil, directive0, requires)
@@ -36377,22 +36610,22 @@ func (ec *executionContext) _Mutation_adoptInstance(ctx context.Context, field g
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v *AdoptInstancePayload) graphql.Marshaler {
-			return ec.marshalOAdoptInstancePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAdoptInstancePayload(ctx, selections, v)
+		func(ctx context.Context, selections ast.SelectionSet, v *ReportInstancesPayload) graphql.Marshaler {
+			return ec.marshalOReportInstancesPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐReportInstancesPayload(ctx, selections, v)
 		},
 		true,
 		false,
 	)
 }
 
-func (ec *executionContext) fieldContext_Mutation_adoptInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+func (ec *executionContext) fieldContext_Mutation_reportInstances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
 		Field:      field,
 		IsMethod:   true,
 		IsResolver: true,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AdoptInstancePayload(ctx, field)
+			return ec.childFields_ReportInstancesPayload(ctx, field)
 		},
 	}
 	defer func() {
@@ -36402,36 +36635,36 @@ func (ec *executionContext) fieldContext_Mutation_adoptInstance(ctx context.Cont
 		}
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_adoptInstance_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+	if fc.Args, err = ec.field_Mutation_reportInstances_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
 	return fc, nil
 }
 
-func (ec *executionContext) _Mutation_terminateInstance(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+func (ec *executionContext) _Mutation_answerAgentRequest(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
 		ec.OperationContext,
 		field,
 		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Mutation_terminateInstance(ctx, field)
+			return ec.fieldContext_Mutation_answerAgentRequest(ctx, field)
 		},
 		func(ctx context.Context) (any, error) {
 			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Mutation().TerminateInstance(ctx, fc.Args["input"].(TerminateInstanceInput))
+			return ec.Resolvers.Mutation().AnswerAgentRequest(ctx, fc.Args["input"].(model.AgentAnswerInput))
 		},
 		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
 			directive0 := next
 
 			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
 				if err != nil {
-					var zeroVal *TerminateInstancePayload
+					var zeroVal *AnswerAgentRequestPayload
 					return zeroVal, err
 				}
 				if ec.Directives.Auth == nil {
-					var zeroVal *TerminateInstancePayload
+					var zeroVal *AnswerAgentRequestPayload
 					return zeroVal, errors.New("directive auth is not implemented")
 				}
 				return ec.Directives.Auth(ctx, nil, directive0, requires)
@@ -36440,22 +36673,22 @@ func (ec *executionContext) _Mutation_terminateInstance(ctx context.Context, fie
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v *TerminateInstancePayload) graphql.Marshaler {
-			return ec.marshalOTerminateInstancePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐTerminateInstancePayload(ctx, selections, v)
+		func(ctx context.Context, selections ast.SelectionSet, v *AnswerAgentRequestPayload) graphql.Marshaler {
+			return ec.marshalOAnswerAgentRequestPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐAnswerAgentRequestPayload(ctx, selections, v)
 		},
 		true,
 		false,
 	)
 }
 
-func (ec *executionContext) fieldContext_Mutation_terminateInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+func (ec *executionContext) fieldContext_Mutation_answerAgentRequest(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
 		Field:      field,
 		IsMethod:   true,
 		IsResolver: true,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_TerminateInstancePayload(ctx, field)
+			return ec.childFields_AnswerAgentRequestPayload(ctx, field)
 		},
 	}
 	defer func() {
@@ -36465,7 +36698,7 @@ func (ec *executionContext) fieldContext_Mutation_terminateInstance(ctx context.
 		}
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Mutation_terminateInstance_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+	if fc.Args, err = ec.field_Mutation_answerAgentRequest_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -39406,6 +39639,69 @@ func (ec *executionContext) fieldContext_Query_nodes(ctx context.Context, field 
 	return fc, nil
 }
 
+func (ec *executionContext) _Query_planDrain(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_planDrain(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().PlanDrain(ctx, fc.Args["id"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal []*model.Move
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal []*model.Move
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.Move) graphql.Marshaler {
+			return ec.marshalOMove2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMoveᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_planDrain(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Move(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_planDrain_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Query_instance(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -39583,16 +39879,17 @@ func (ec *executionContext) fieldContext_Query_instanceTypes(_ context.Context, 
 	return fc, nil
 }
 
-func (ec *executionContext) _Query_clusterHealth(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+func (ec *executionContext) _Query_service(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
 		ec.OperationContext,
 		field,
 		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_clusterHealth(ctx, field)
+			return ec.fieldContext_Query_service(ctx, field)
 		},
 		func(ctx context.Context) (any, error) {
-			return ec.Resolvers.Query().ClusterHealth(ctx)
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Service(ctx, fc.Args["id"].(string))
 		},
 		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
 			directive0 := next
@@ -39600,11 +39897,11 @@ func (ec *executionContext) _Query_clusterHealth(ctx context.Context, field grap
 			directive1 := func(ctx context.Context) (any, error) {
 				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
 				if err != nil {
-					var zeroVal *model.ClusterHealth
+					var zeroVal *model.Service
 					return zeroVal, err
 				}
 				if ec.Directives.Auth == nil {
-					var zeroVal *model.ClusterHealth
+					var zeroVal *model.Service
 					return zeroVal, errors.New("directive auth is not implemented")
 				}
 				return ec.Directives.Auth(ctx, nil, directive0, requires)
@@ -39613,23 +39910,412 @@ func (ec *executionContext) _Query_clusterHealth(ctx context.Context, field grap
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ClusterHealth) graphql.Marshaler {
-			return ec.marshalOClusterHealth2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐClusterHealth(ctx, selections, v)
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Service) graphql.Marshaler {
+			return ec.marshalOService2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐService(ctx, selections, v)
 		},
 		true,
 		false,
 	)
 }
 
-func (ec *executionContext) fieldContext_Query_clusterHealth(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+func (ec *executionContext) fieldContext_Query_service(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
 		Field:      field,
 		IsMethod:   true,
 		IsResolver: true,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ClusterHealth(ctx, field)
+			return ec.childFields_Service(ctx, field)
 		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_service_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_services(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_services(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Services(ctx, fc.Args["filter"].(*model.ServiceFilter), fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.ServiceConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.ServiceConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ServiceConnection) graphql.Marshaler {
+			return ec.marshalOServiceConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_services(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ServiceConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_services_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_changes(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_changes(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Changes(ctx, fc.Args["since"].(*model.Cursor), fc.Args["objectId"].(*string), fc.Args["first"].(*int))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.ChangeConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.ChangeConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeConnection) graphql.Marshaler {
+			return ec.marshalOChangeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_ChangeConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_changes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_app(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_app(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().App(ctx, fc.Args["id"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.App
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.App
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
+			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_app(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_App(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_app_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_apps(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_apps(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Apps(ctx, fc.Args["filter"].(*model.AppFilter), fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.AppConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.AppConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AppConnection) graphql.Marshaler {
+			return ec.marshalOAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_apps(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AppConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_apps_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_planApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_planApp(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().PlanApp(ctx, fc.Args["input"].(model.DeployAppInput))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
+				if err != nil {
+					var zeroVal *model.AppPlan
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.AppPlan
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AppPlan) graphql.Marshaler {
+			return ec.marshalOAppPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppPlan(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_planApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AppPlan(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_planApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_registrations(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_registrations(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Registrations(ctx, fc.Args["cluster"].(*string), fc.Args["protocol"].(*string), fc.Args["service"].(*string), fc.Args["address"].(*string), fc.Args["preferred"].(*bool))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "REGISTRAR_OR_VIEWER")
+				if err != nil {
+					var zeroVal *model.Registrations
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Registrations
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Registrations) graphql.Marshaler {
+			return ec.marshalORegistrations2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistrations(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_registrations(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Registrations(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_registrations_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
 	}
 	return fc, nil
 }
@@ -39931,447 +40617,6 @@ func (ec *executionContext) fieldContext_Query_images(ctx context.Context, field
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Query_images_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_service(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_service(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().Service(ctx, fc.Args["id"].(string))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
-				if err != nil {
-					var zeroVal *model.Service
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.Service
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Service) graphql.Marshaler {
-			return ec.marshalOService2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐService(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_service(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Service(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_service_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_services(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_services(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().Services(ctx, fc.Args["filter"].(*model.ServiceFilter), fc.Args["first"].(*int), fc.Args["after"].(*string))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
-				if err != nil {
-					var zeroVal *model.ServiceConnection
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.ServiceConnection
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ServiceConnection) graphql.Marshaler {
-			return ec.marshalOServiceConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐServiceConnection(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_services(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ServiceConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_services_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_app(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_app(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().App(ctx, fc.Args["id"].(string))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
-				if err != nil {
-					var zeroVal *model.App
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.App
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.App) graphql.Marshaler {
-			return ec.marshalOApp2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐApp(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_app(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_App(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_app_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_apps(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_apps(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().Apps(ctx, fc.Args["filter"].(*model.AppFilter), fc.Args["first"].(*int), fc.Args["after"].(*string))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
-				if err != nil {
-					var zeroVal *model.AppConnection
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.AppConnection
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AppConnection) graphql.Marshaler {
-			return ec.marshalOAppConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppConnection(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_apps(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AppConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_apps_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_planApp(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_planApp(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().PlanApp(ctx, fc.Args["input"].(model.DeployAppInput))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal *model.AppPlan
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.AppPlan
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AppPlan) graphql.Marshaler {
-			return ec.marshalOAppPlan2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAppPlan(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_planApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AppPlan(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_planApp_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_registrations(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_registrations(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().Registrations(ctx, fc.Args["cluster"].(*string), fc.Args["protocol"].(*string), fc.Args["service"].(*string), fc.Args["address"].(*string), fc.Args["preferred"].(*bool))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "REGISTRAR_OR_VIEWER")
-				if err != nil {
-					var zeroVal *model.Registrations
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.Registrations
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Registrations) graphql.Marshaler {
-			return ec.marshalORegistrations2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRegistrations(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_registrations(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Registrations(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_registrations_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_planDrain(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_planDrain(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().PlanDrain(ctx, fc.Args["id"].(string))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "OPERATOR")
-				if err != nil {
-					var zeroVal []*model.Move
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal []*model.Move
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.Move) graphql.Marshaler {
-			return ec.marshalOMove2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐMoveᚄ(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_planDrain(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Move(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_planDrain_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -40693,17 +40938,16 @@ func (ec *executionContext) fieldContext_Query_volumes(ctx context.Context, fiel
 	return fc, nil
 }
 
-func (ec *executionContext) _Query_changes(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+func (ec *executionContext) _Query_clusterHealth(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
 		ec.OperationContext,
 		field,
 		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_changes(ctx, field)
+			return ec.fieldContext_Query_clusterHealth(ctx, field)
 		},
 		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().Changes(ctx, fc.Args["since"].(*model.Cursor), fc.Args["objectId"].(*string), fc.Args["first"].(*int))
+			return ec.Resolvers.Query().ClusterHealth(ctx)
 		},
 		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
 			directive0 := next
@@ -40711,11 +40955,11 @@ func (ec *executionContext) _Query_changes(ctx context.Context, field graphql.Co
 			directive1 := func(ctx context.Context) (any, error) {
 				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
 				if err != nil {
-					var zeroVal *model.ChangeConnection
+					var zeroVal *model.ClusterHealth
 					return zeroVal, err
 				}
 				if ec.Directives.Auth == nil {
-					var zeroVal *model.ChangeConnection
+					var zeroVal *model.ClusterHealth
 					return zeroVal, errors.New("directive auth is not implemented")
 				}
 				return ec.Directives.Auth(ctx, nil, directive0, requires)
@@ -40724,34 +40968,23 @@ func (ec *executionContext) _Query_changes(ctx context.Context, field graphql.Co
 			next = directive1
 			return next
 		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.ChangeConnection) graphql.Marshaler {
-			return ec.marshalOChangeConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐChangeConnection(ctx, selections, v)
+		func(ctx context.Context, selections ast.SelectionSet, v *model.ClusterHealth) graphql.Marshaler {
+			return ec.marshalOClusterHealth2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐClusterHealth(ctx, selections, v)
 		},
 		true,
 		false,
 	)
 }
 
-func (ec *executionContext) fieldContext_Query_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+func (ec *executionContext) fieldContext_Query_clusterHealth(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
 		Field:      field,
 		IsMethod:   true,
 		IsResolver: true,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_ChangeConnection(ctx, field)
+			return ec.childFields_ClusterHealth(ctx, field)
 		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_changes_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
 	}
 	return fc, nil
 }
@@ -40807,171 +41040,6 @@ func (ec *executionContext) fieldContext_Query_serverInfo(_ context.Context, fie
 	return fc, nil
 }
 
-func (ec *executionContext) _Query_whoami(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_whoami(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			return ec.Resolvers.Query().Whoami(ctx)
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ANY_KEY")
-				if err != nil {
-					var zeroVal *model.AccessKey
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.AccessKey
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AccessKey) graphql.Marshaler {
-			return ec.marshalOAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_whoami(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AccessKey(ctx, field)
-		},
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_accessKeys(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_accessKeys(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().AccessKeys(ctx, fc.Args["first"].(*int), fc.Args["after"].(*string))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
-				if err != nil {
-					var zeroVal *model.AccessKeyConnection
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.AccessKeyConnection
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AccessKeyConnection) graphql.Marshaler {
-			return ec.marshalOAccessKeyConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKeyConnection(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_accessKeys(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AccessKeyConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_accessKeys_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_joinTokens(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_joinTokens(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			return ec.Resolvers.Query().JoinTokens(ctx)
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
-				if err != nil {
-					var zeroVal []*model.JoinToken
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal []*model.JoinToken
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.JoinToken) graphql.Marshaler {
-			return ec.marshalOJoinToken2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJoinTokenᚄ(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_joinTokens(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_JoinToken(ctx, field)
-		},
-	}
-	return fc, nil
-}
-
 func (ec *executionContext) _Query_servers(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -41019,309 +41087,6 @@ func (ec *executionContext) fieldContext_Query_servers(_ context.Context, field 
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_Server(ctx, field)
 		},
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_certificateAuthorities(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_certificateAuthorities(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			return ec.Resolvers.Query().CertificateAuthorities(ctx)
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
-				if err != nil {
-					var zeroVal []*model.CertificateAuthority
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal []*model.CertificateAuthority
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v []*model.CertificateAuthority) graphql.Marshaler {
-			return ec.marshalOCertificateAuthority2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCertificateAuthorityᚄ(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_certificateAuthorities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_CertificateAuthority(ctx, field)
-		},
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_auditLog(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_auditLog(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().AuditLog(ctx, fc.Args["filter"].(*model.AuditFilter), fc.Args["first"].(*int), fc.Args["after"].(*string))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
-				if err != nil {
-					var zeroVal *model.AuditConnection
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.AuditConnection
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AuditConnection) graphql.Marshaler {
-			return ec.marshalOAuditConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditConnection(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_auditLog(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AuditConnection(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_auditLog_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_assignments(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_assignments(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().Assignments(ctx, fc.Args["uid"].(string), fc.Args["incarnation"].(int64))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
-				if err != nil {
-					var zeroVal *model.Assignments
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.Assignments
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Assignments) graphql.Marshaler {
-			return ec.marshalOAssignments2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAssignments(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_assignments(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Assignments(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_assignments_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_peers(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_peers(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().Peers(ctx, fc.Args["uid"].(string), fc.Args["incarnation"].(int64))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
-				if err != nil {
-					var zeroVal *model.Peers
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.Peers
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.Peers) graphql.Marshaler {
-			return ec.marshalOPeers2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPeers(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_peers(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_Peers(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_peers_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Query_peerChanges(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
-	return graphql.ResolveField(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Query_peerChanges(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Query().PeerChanges(ctx, fc.Args["uid"].(string), fc.Args["incarnation"].(int64), fc.Args["since"].(string))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
-				if err != nil {
-					var zeroVal *model.PeerChanges
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.PeerChanges
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.PeerChanges) graphql.Marshaler {
-			return ec.marshalOPeerChanges2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPeerChanges(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Query_peerChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Query",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_PeerChanges(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Query_peerChanges_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
 	}
 	return fc, nil
 }
@@ -41635,6 +41400,474 @@ func (ec *executionContext) fieldContext_Query_timeline(ctx context.Context, fie
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Query_timeline_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_whoami(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_whoami(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Query().Whoami(ctx)
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ANY_KEY")
+				if err != nil {
+					var zeroVal *model.AccessKey
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.AccessKey
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AccessKey) graphql.Marshaler {
+			return ec.marshalOAccessKey2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKey(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_whoami(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AccessKey(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_accessKeys(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_accessKeys(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().AccessKeys(ctx, fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal *model.AccessKeyConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.AccessKeyConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AccessKeyConnection) graphql.Marshaler {
+			return ec.marshalOAccessKeyConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccessKeyConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_accessKeys(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AccessKeyConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_accessKeys_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_joinTokens(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_joinTokens(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Query().JoinTokens(ctx)
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal []*model.JoinToken
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal []*model.JoinToken
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.JoinToken) graphql.Marshaler {
+			return ec.marshalOJoinToken2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐJoinTokenᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_joinTokens(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_JoinToken(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_certificateAuthorities(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_certificateAuthorities(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return ec.Resolvers.Query().CertificateAuthorities(ctx)
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal []*model.CertificateAuthority
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal []*model.CertificateAuthority
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.CertificateAuthority) graphql.Marshaler {
+			return ec.marshalOCertificateAuthority2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCertificateAuthorityᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_certificateAuthorities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_CertificateAuthority(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_auditLog(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_auditLog(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().AuditLog(ctx, fc.Args["filter"].(*model.AuditFilter), fc.Args["first"].(*int), fc.Args["after"].(*string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "ADMIN")
+				if err != nil {
+					var zeroVal *model.AuditConnection
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.AuditConnection
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AuditConnection) graphql.Marshaler {
+			return ec.marshalOAuditConnection2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAuditConnection(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_auditLog(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AuditConnection(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_auditLog_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_assignments(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_assignments(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Assignments(ctx, fc.Args["uid"].(string), fc.Args["incarnation"].(int64))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
+				if err != nil {
+					var zeroVal *model.Assignments
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Assignments
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Assignments) graphql.Marshaler {
+			return ec.marshalOAssignments2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAssignments(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_assignments(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Assignments(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_assignments_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_peers(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_peers(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().Peers(ctx, fc.Args["uid"].(string), fc.Args["incarnation"].(int64))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
+				if err != nil {
+					var zeroVal *model.Peers
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.Peers
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.Peers) graphql.Marshaler {
+			return ec.marshalOPeers2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPeers(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_peers(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Peers(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_peers_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Query_peerChanges(ctx context.Context, field graphql.CollectedField) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Query_peerChanges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Query().PeerChanges(ctx, fc.Args["uid"].(string), fc.Args["incarnation"].(int64), fc.Args["since"].(string))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
+				if err != nil {
+					var zeroVal *model.PeerChanges
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.PeerChanges
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.PeerChanges) graphql.Marshaler {
+			return ec.marshalOPeerChanges2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPeerChanges(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Query_peerChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Query",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PeerChanges(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Query_peerChanges_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -44302,6 +44535,39 @@ func (ec *executionContext) fieldContext_ReleaseSpec_drainFor(_ context.Context,
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Duration")
 }
 
+func (ec *executionContext) _ReleaseSpec_runtime(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_runtime(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Runtime, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.Runtime) graphql.Marshaler {
+			return ec.marshalNRuntime2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRuntime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ReleaseSpec",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Runtime(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Remedy_title(ctx context.Context, field graphql.CollectedField, obj *model.Remedy) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -46106,6 +46372,30 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload_revision(ctx cont
 
 func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateCertificateAuthorityPayload", field, false, false, "Int64")
+}
+
+func (ec *executionContext) _Runtime_stopGrace(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_stopGrace(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.StopGrace, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *time.Duration) graphql.Marshaler {
+			return ec.marshalODuration2ᚖtimeᚐDuration(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_stopGrace(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Duration")
 }
 
 func (ec *executionContext) _ScaleAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *ScaleAppPayload) (ret graphql.Marshaler) {
@@ -48040,6 +48330,39 @@ func (ec *executionContext) fieldContext_Service_why(_ context.Context, field gr
 	return fc, nil
 }
 
+func (ec *executionContext) _Service_runtime(ctx context.Context, field graphql.CollectedField, obj *model.Service) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Service_runtime(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Runtime, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.Runtime) graphql.Marshaler {
+			return ec.marshalNRuntime2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRuntime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Service_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Service",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Runtime(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _ServiceAssignment_id(ctx context.Context, field graphql.CollectedField, obj *model.ServiceAssignment) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -48593,6 +48916,39 @@ func (ec *executionContext) _ServiceAssignment_standby(ctx context.Context, fiel
 
 func (ec *executionContext) fieldContext_ServiceAssignment_standby(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _ServiceAssignment_runtime(ctx context.Context, field graphql.CollectedField, obj *model.ServiceAssignment) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ServiceAssignment_runtime(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Runtime, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.Runtime) graphql.Marshaler {
+			return ec.marshalNRuntime2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRuntime(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ServiceAssignment_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ServiceAssignment",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Runtime(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _ServiceChange_type(ctx context.Context, field graphql.CollectedField, obj *model.Event) (ret graphql.Marshaler) {
@@ -50323,6 +50679,69 @@ func (ec *executionContext) fieldContext_Subscription_instanceChanges(ctx contex
 	return fc, nil
 }
 
+func (ec *executionContext) _Subscription_instanceLogs(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_instanceLogs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().InstanceLogs(ctx, fc.Args["id"].(string), fc.Args["after"].(*string), fc.Args["tail"].(*int), fc.Args["follow"].(*bool))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.LogPiece
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.LogPiece
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.LogPiece) graphql.Marshaler {
+			return ec.marshalOLogPiece2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogPiece(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_instanceLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_LogPiece(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_instanceLogs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Subscription_serviceChanges(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
 	return graphql.ResolveFieldStream(
 		ctx,
@@ -50380,6 +50799,69 @@ func (ec *executionContext) fieldContext_Subscription_serviceChanges(ctx context
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Subscription_serviceChanges_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Subscription_serviceLogs(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_serviceLogs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().ServiceLogs(ctx, fc.Args["id"].(string), fc.Args["after"].(*string), fc.Args["tail"].(*int), fc.Args["follow"].(*bool))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
+				if err != nil {
+					var zeroVal *model.LogPiece
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.LogPiece
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.LogPiece) graphql.Marshaler {
+			return ec.marshalOLogPiece2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogPiece(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_serviceLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_LogPiece(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_serviceLogs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -50512,195 +50994,6 @@ func (ec *executionContext) fieldContext_Subscription_registrationChanges(ctx co
 	return fc, nil
 }
 
-func (ec *executionContext) _Subscription_instanceLogs(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
-	return graphql.ResolveFieldStream(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Subscription_instanceLogs(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Subscription().InstanceLogs(ctx, fc.Args["id"].(string), fc.Args["after"].(*string), fc.Args["tail"].(*int), fc.Args["follow"].(*bool))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
-				if err != nil {
-					var zeroVal *model.LogPiece
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.LogPiece
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.LogPiece) graphql.Marshaler {
-			return ec.marshalOLogPiece2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogPiece(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Subscription_instanceLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Subscription",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_LogPiece(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Subscription_instanceLogs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Subscription_serviceLogs(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
-	return graphql.ResolveFieldStream(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Subscription_serviceLogs(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Subscription().ServiceLogs(ctx, fc.Args["id"].(string), fc.Args["after"].(*string), fc.Args["tail"].(*int), fc.Args["follow"].(*bool))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "VIEWER")
-				if err != nil {
-					var zeroVal *model.LogPiece
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.LogPiece
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.LogPiece) graphql.Marshaler {
-			return ec.marshalOLogPiece2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐLogPiece(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Subscription_serviceLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Subscription",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_LogPiece(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Subscription_serviceLogs_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
-func (ec *executionContext) _Subscription_agentRequests(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
-	return graphql.ResolveFieldStream(
-		ctx,
-		ec.OperationContext,
-		field,
-		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.fieldContext_Subscription_agentRequests(ctx, field)
-		},
-		func(ctx context.Context) (any, error) {
-			fc := graphql.GetFieldContext(ctx)
-			return ec.Resolvers.Subscription().AgentRequests(ctx, fc.Args["uid"].(string), fc.Args["incarnation"].(int64))
-		},
-		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
-			directive0 := next
-
-			directive1 := func(ctx context.Context) (any, error) {
-				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
-				if err != nil {
-					var zeroVal *model.AgentRequest
-					return zeroVal, err
-				}
-				if ec.Directives.Auth == nil {
-					var zeroVal *model.AgentRequest
-					return zeroVal, errors.New("directive auth is not implemented")
-				}
-				return ec.Directives.Auth(ctx, nil, directive0, requires)
-			}
-
-			next = directive1
-			return next
-		},
-		func(ctx context.Context, selections ast.SelectionSet, v *model.AgentRequest) graphql.Marshaler {
-			return ec.marshalOAgentRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAgentRequest(ctx, selections, v)
-		},
-		true,
-		false,
-	)
-}
-
-func (ec *executionContext) fieldContext_Subscription_agentRequests(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
-	fc = &graphql.FieldContext{
-		Object:     "Subscription",
-		Field:      field,
-		IsMethod:   true,
-		IsResolver: true,
-		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
-			return ec.childFields_AgentRequest(ctx, field)
-		},
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = ec.Recover(ctx, r)
-			ec.Error(ctx, err)
-		}
-	}()
-	ctx = graphql.WithFieldContext(ctx, fc)
-	if fc.Args, err = ec.field_Subscription_agentRequests_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
-		ec.Error(ctx, err)
-		return fc, err
-	}
-	return fc, nil
-}
-
 func (ec *executionContext) _Subscription_overview(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
 	return graphql.ResolveFieldStream(
 		ctx,
@@ -50821,6 +51114,69 @@ func (ec *executionContext) fieldContext_Subscription_usageHistory(ctx context.C
 	}()
 	ctx = graphql.WithFieldContext(ctx, fc)
 	if fc.Args, err = ec.field_Subscription_usageHistory_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
+		ec.Error(ctx, err)
+		return fc, err
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Subscription_agentRequests(ctx context.Context, field graphql.CollectedField) (ret func(ctx context.Context) graphql.Marshaler) {
+	return graphql.ResolveFieldStream(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Subscription_agentRequests(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			fc := graphql.GetFieldContext(ctx)
+			return ec.Resolvers.Subscription().AgentRequests(ctx, fc.Args["uid"].(string), fc.Args["incarnation"].(int64))
+		},
+		func(ctx context.Context, next graphql.Resolver) graphql.Resolver {
+			directive0 := next
+
+			directive1 := func(ctx context.Context) (any, error) {
+				requires, err := ec.unmarshalNAccess2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAccess(ctx, "NODE")
+				if err != nil {
+					var zeroVal *model.AgentRequest
+					return zeroVal, err
+				}
+				if ec.Directives.Auth == nil {
+					var zeroVal *model.AgentRequest
+					return zeroVal, errors.New("directive auth is not implemented")
+				}
+				return ec.Directives.Auth(ctx, nil, directive0, requires)
+			}
+
+			next = directive1
+			return next
+		},
+		func(ctx context.Context, selections ast.SelectionSet, v *model.AgentRequest) graphql.Marshaler {
+			return ec.marshalOAgentRequest2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐAgentRequest(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Subscription_agentRequests(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Subscription",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: true,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_AgentRequest(ctx, field)
+		},
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = ec.Recover(ctx, r)
+			ec.Error(ctx, err)
+		}
+	}()
+	ctx = graphql.WithFieldContext(ctx, fc)
+	if fc.Args, err = ec.field_Subscription_agentRequests_args(ctx, field.ArgumentMap(ec.Variables)); err != nil {
 		ec.Error(ctx, err)
 		return fc, err
 	}
@@ -55726,7 +56082,11 @@ func (ec *executionContext) unmarshalInputAcceptVolumeInput(ctx context.Context,
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"name", "nodeId"}
+	if _, present := asMap["empty"]; !present {
+		asMap["empty"] = false
+	}
+
+	fieldsInOrder := [...]string{"name", "nodeId", "empty"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -55747,6 +56107,13 @@ func (ec *executionContext) unmarshalInputAcceptVolumeInput(ctx context.Context,
 				return it, err
 			}
 			it.NodeID = data
+		case "empty":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("empty"))
+			data, err := ec.unmarshalNBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Empty = data
 		}
 	}
 	return it, nil
@@ -56659,7 +57026,7 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 		asMap["requestId"] = ""
 	}
 
-	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "exclusive", "onePerNode", "surge", "unavailable", "deadline", "backupEvery", "backupKeep", "backupKeepDays", "backupPause", "beforeBackup", "afterBackup", "verifyEvery", "env", "removeEnv", "reset", "replace", "requestId", "temporaryVolumes", "acknowledge"}
+	fieldsInOrder := [...]string{"name", "project", "replicas", "image", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "capabilities", "nodeId", "nodeSelector", "deployUrl", "sha256", "entrypoint", "command", "user", "dir", "stopSignal", "port", "publish", "checks", "skipImageCheck", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "beforeDeploy", "exclusive", "onePerNode", "surge", "unavailable", "deadline", "backupEvery", "backupKeep", "backupKeepDays", "backupPause", "beforeBackup", "afterBackup", "verifyEvery", "env", "removeEnv", "reset", "replace", "requestId", "temporaryVolumes", "acknowledge", "runtime"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -57009,6 +57376,13 @@ func (ec *executionContext) unmarshalInputDeployAppInput(ctx context.Context, ob
 				return it, err
 			}
 			it.Acknowledge = data
+		case "runtime":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("runtime"))
+			data, err := ec.unmarshalORuntimeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRuntime(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Runtime = data
 		}
 	}
 	return it, nil
@@ -57086,7 +57460,7 @@ func (ec *executionContext) unmarshalInputDeployServiceInput(ctx context.Context
 		asMap["skipImageCheck"] = false
 	}
 
-	fieldsInOrder := [...]string{"instanceId", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "image", "nodeId", "nodeSelector", "queue", "name", "deployUrl", "sha256", "command", "env", "user", "dir", "port", "publish", "checks", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "requestId", "entrypoint", "capabilities", "stopSignal", "skipImageCheck"}
+	fieldsInOrder := [...]string{"instanceId", "type", "cpuLimit", "memLimitMb", "diskLimitMb", "volumes", "labels", "image", "nodeId", "nodeSelector", "queue", "name", "deployUrl", "sha256", "command", "env", "user", "dir", "port", "publish", "checks", "restart", "registerWhenStable", "stableFor", "requireReachable", "drainFor", "requestId", "entrypoint", "capabilities", "stopSignal", "skipImageCheck", "runtime"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -57310,6 +57684,13 @@ func (ec *executionContext) unmarshalInputDeployServiceInput(ctx context.Context
 				return it, err
 			}
 			it.SkipImageCheck = data
+		case "runtime":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("runtime"))
+			data, err := ec.unmarshalORuntimeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRuntime(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Runtime = data
 		}
 	}
 	return it, nil
@@ -60724,6 +61105,48 @@ func UnmarshalRotateCertificateAuthorityInput(ctx context.Context, raw any) (Rot
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj any) (model.Runtime, error) {
+	var it model.Runtime
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	fieldsInOrder := [...]string{"stopGrace"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "stopGrace":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("stopGrace"))
+			data, err := ec.unmarshalODuration2ᚖtimeᚐDuration(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.StopGrace = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalRuntimeInput unmarshals raw into the RuntimeInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalRuntimeInput(ctx context.Context, raw any) (model.Runtime, error) {
+	var out model.Runtime
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "RuntimeInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputScaleAppInput(ctx context.Context, obj any) (model.ScaleAppInput, error) {
 	var it model.ScaleAppInput
 	if obj == nil {
@@ -61773,7 +62196,14 @@ func (ec *executionContext) unmarshalInputVolumeDirectoryInput(ctx context.Conte
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"name", "id", "empty", "size"}
+	if _, present := asMap["mounted"]; !present {
+		asMap["mounted"] = false
+	}
+	if _, present := asMap["swapped"]; !present {
+		asMap["swapped"] = false
+	}
+
+	fieldsInOrder := [...]string{"name", "id", "empty", "size", "mounted", "swapped"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -61808,6 +62238,20 @@ func (ec *executionContext) unmarshalInputVolumeDirectoryInput(ctx context.Conte
 				return it, err
 			}
 			it.Size = data
+		case "mounted":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("mounted"))
+			data, err := ec.unmarshalNBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Mounted = data
+		case "swapped":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("swapped"))
+			data, err := ec.unmarshalNBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Swapped = data
 		}
 	}
 	return it, nil
@@ -62873,6 +63317,11 @@ func (ec *executionContext) _Assignment(ctx context.Context, sel ast.SelectionSe
 			}
 		case "lease":
 			out.Values[i] = ec._Assignment_lease(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "runtime":
+			out.Values[i] = ec._Assignment_runtime(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -66521,20 +66970,6 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
-		case "reportInstances":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_reportInstances(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "answerAgentRequest":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_answerAgentRequest(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
 		case "cordonNode":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_cordonNode(ctx, field)
@@ -66563,13 +66998,6 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
-		case "labelInstance":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_labelInstance(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
 		case "removeNode":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_removeNode(ctx, field)
@@ -66580,13 +67008,6 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 		case "forgetNode":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_forgetNode(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "releaseBrake":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_releaseBrake(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -66615,6 +67036,160 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 		case "restartInstance":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_restartInstance(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "adoptInstance":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_adoptInstance(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "terminateInstance":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_terminateInstance(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "labelInstance":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_labelInstance(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "deployService":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_deployService(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "registerService":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_registerService(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "startService":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_startService(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "stopService":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_stopService(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "restartService":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_restartService(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "removeService":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_removeService(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "reportCheck":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_reportCheck(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "deployApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_deployApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "scaleApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_scaleApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "rollbackApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_rollbackApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "restartApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_restartApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "stopApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_stopApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "startApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_startApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "removeApp":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_removeApp(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "pauseRollout":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_pauseRollout(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "resumeRollout":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_resumeRollout(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "register":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_register(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "deregister":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_deregister(ctx, field)
+			})
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "verifyFeed":
+			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
+				return ec._Mutation_verifyFeed(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -66724,135 +67299,16 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
-		case "deployService":
+		case "releaseBrake":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_deployService(ctx, field)
+				return ec._Mutation_releaseBrake(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
-		case "registerService":
+		case "removeServer":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_registerService(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "startService":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_startService(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "stopService":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_stopService(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "restartService":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_restartService(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "removeService":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_removeService(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "deployApp":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_deployApp(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "scaleApp":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_scaleApp(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "rollbackApp":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_rollbackApp(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "restartApp":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_restartApp(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "stopApp":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_stopApp(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "startApp":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_startApp(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "removeApp":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_removeApp(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "pauseRollout":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_pauseRollout(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "resumeRollout":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_resumeRollout(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "register":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_register(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "deregister":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_deregister(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "verifyFeed":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_verifyFeed(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "reportCheck":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_reportCheck(ctx, field)
+				return ec._Mutation_removeServer(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -66874,13 +67330,6 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 		case "rotateAccessKey":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
 				return ec._Mutation_rotateAccessKey(ctx, field)
-			})
-			if out.Values[i] == graphql.RequiredNull {
-				out.Invalids++
-			}
-		case "removeServer":
-			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_removeServer(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -66927,16 +67376,16 @@ func (ec *executionContext) _Mutation(ctx context.Context, sel ast.SelectionSet)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
-		case "adoptInstance":
+		case "reportInstances":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_adoptInstance(ctx, field)
+				return ec._Mutation_reportInstances(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
-		case "terminateInstance":
+		case "answerAgentRequest":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
-				return ec._Mutation_terminateInstance(ctx, field)
+				return ec._Mutation_answerAgentRequest(ctx, field)
 			})
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
@@ -67982,6 +68431,12 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_nodes(ctx, field)
 				})
+		case "planDrain":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_planDrain(ctx, field)
+				})
 		case "instance":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
 				true, false,
@@ -68000,11 +68455,47 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_instanceTypes(ctx, field)
 				})
-		case "clusterHealth":
+		case "service":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
 				true, false,
 				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_clusterHealth(ctx, field)
+					return ec._Query_service(ctx, field)
+				})
+		case "services":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_services(ctx, field)
+				})
+		case "changes":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_changes(ctx, field)
+				})
+		case "app":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_app(ctx, field)
+				})
+		case "apps":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_apps(ctx, field)
+				})
+		case "planApp":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_planApp(ctx, field)
+				})
+		case "registrations":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_registrations(ctx, field)
 				})
 		case "image":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
@@ -68036,48 +68527,6 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_images(ctx, field)
 				})
-		case "service":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_service(ctx, field)
-				})
-		case "services":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_services(ctx, field)
-				})
-		case "app":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_app(ctx, field)
-				})
-		case "apps":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_apps(ctx, field)
-				})
-		case "planApp":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_planApp(ctx, field)
-				})
-		case "registrations":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_registrations(ctx, field)
-				})
-		case "planDrain":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_planDrain(ctx, field)
-				})
 		case "volumeRecord":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
 				true, false,
@@ -68108,11 +68557,11 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_volumes(ctx, field)
 				})
-		case "changes":
+		case "clusterHealth":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
 				true, false,
 				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_changes(ctx, field)
+					return ec._Query_clusterHealth(ctx, field)
 				})
 		case "serverInfo":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
@@ -68120,59 +68569,11 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_serverInfo(ctx, field)
 				})
-		case "whoami":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_whoami(ctx, field)
-				})
-		case "accessKeys":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_accessKeys(ctx, field)
-				})
-		case "joinTokens":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_joinTokens(ctx, field)
-				})
 		case "servers":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
 				true, false,
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_servers(ctx, field)
-				})
-		case "certificateAuthorities":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_certificateAuthorities(ctx, field)
-				})
-		case "auditLog":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_auditLog(ctx, field)
-				})
-		case "assignments":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_assignments(ctx, field)
-				})
-		case "peers":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_peers(ctx, field)
-				})
-		case "peerChanges":
-			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
-				true, false,
-				func(ctx context.Context) graphql.Marshaler {
-					return ec._Query_peerChanges(ctx, field)
 				})
 		case "why":
 			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
@@ -68203,6 +68604,54 @@ func (ec *executionContext) _Query(ctx context.Context, sel ast.SelectionSet) gr
 				true, false,
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Query_timeline(ctx, field)
+				})
+		case "whoami":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_whoami(ctx, field)
+				})
+		case "accessKeys":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_accessKeys(ctx, field)
+				})
+		case "joinTokens":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_joinTokens(ctx, field)
+				})
+		case "certificateAuthorities":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_certificateAuthorities(ctx, field)
+				})
+		case "auditLog":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_auditLog(ctx, field)
+				})
+		case "assignments":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_assignments(ctx, field)
+				})
+		case "peers":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_peers(ctx, field)
+				})
+		case "peerChanges":
+			out.ResolveRootConcurrently(innerCtx, ec.OperationContext, i,
+				true, false,
+				func(ctx context.Context) graphql.Marshaler {
+					return ec._Query_peerChanges(ctx, field)
 				})
 		case "__type":
 			out.Values[i] = ec.OperationContext.RootResolverMiddleware(innerCtx, func(ctx context.Context) (res graphql.Marshaler) {
@@ -69091,6 +69540,11 @@ func (ec *executionContext) _ReleaseSpec(ctx context.Context, sel ast.SelectionS
 			}
 		case "drainFor":
 			out.Values[i] = ec._ReleaseSpec_drainFor(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "runtime":
+			out.Values[i] = ec._ReleaseSpec_runtime(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -70118,6 +70572,39 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload(ctx context.Conte
 	return out
 }
 
+var runtimeImplementors = []string{"Runtime"}
+
+func (ec *executionContext) _Runtime(ctx context.Context, sel ast.SelectionSet, obj *model.Runtime) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, runtimeImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("Runtime")
+		case "stopGrace":
+			out.Values[i] = ec._Runtime_stopGrace(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var scaleAppPayloadImplementors = []string{"ScaleAppPayload"}
 
 func (ec *executionContext) _ScaleAppPayload(ctx context.Context, sel ast.SelectionSet, obj *ScaleAppPayload) graphql.Marshaler {
@@ -70649,6 +71136,11 @@ func (ec *executionContext) _Service(ctx context.Context, sel ast.SelectionSet, 
 				func(ctx context.Context) graphql.Marshaler {
 					return ec._Service_why(ctx, field, obj)
 				})
+		case "runtime":
+			out.Values[i] = ec._Service_runtime(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -70784,6 +71276,11 @@ func (ec *executionContext) _ServiceAssignment(ctx context.Context, sel ast.Sele
 			}
 		case "standby":
 			out.Values[i] = ec._ServiceAssignment_standby(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "runtime":
+			out.Values[i] = ec._ServiceAssignment_runtime(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -71417,22 +71914,22 @@ func (ec *executionContext) _Subscription(ctx context.Context, sel ast.Selection
 		return ec._Subscription_nodeChanges(ctx, fields[0])
 	case "instanceChanges":
 		return ec._Subscription_instanceChanges(ctx, fields[0])
+	case "instanceLogs":
+		return ec._Subscription_instanceLogs(ctx, fields[0])
 	case "serviceChanges":
 		return ec._Subscription_serviceChanges(ctx, fields[0])
+	case "serviceLogs":
+		return ec._Subscription_serviceLogs(ctx, fields[0])
 	case "appChanges":
 		return ec._Subscription_appChanges(ctx, fields[0])
 	case "registrationChanges":
 		return ec._Subscription_registrationChanges(ctx, fields[0])
-	case "instanceLogs":
-		return ec._Subscription_instanceLogs(ctx, fields[0])
-	case "serviceLogs":
-		return ec._Subscription_serviceLogs(ctx, fields[0])
-	case "agentRequests":
-		return ec._Subscription_agentRequests(ctx, fields[0])
 	case "overview":
 		return ec._Subscription_overview(ctx, fields[0])
 	case "usageHistory":
 		return ec._Subscription_usageHistory(ctx, fields[0])
+	case "agentRequests":
+		return ec._Subscription_agentRequests(ctx, fields[0])
 	default:
 		panic("unknown field " + strconv.Quote(fields[0].Name))
 	}
@@ -75156,6 +75653,10 @@ func (ec *executionContext) unmarshalNRotateCertificateAuthorityInput2githubᚗc
 	return res, graphql.ErrorOnPath(ctx, err)
 }
 
+func (ec *executionContext) marshalNRuntime2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRuntime(ctx context.Context, sel ast.SelectionSet, v model.Runtime) graphql.Marshaler {
+	return ec._Runtime(ctx, sel, &v)
+}
+
 func (ec *executionContext) unmarshalNScaleAppInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐScaleAppInput(ctx context.Context, v any) (model.ScaleAppInput, error) {
 	res, err := ec.unmarshalInputScaleAppInput(ctx, v)
 	return res, graphql.ErrorOnPath(ctx, err)
@@ -77637,6 +78138,11 @@ func (ec *executionContext) marshalORotateCertificateAuthorityPayload2ᚖgithub�
 		return graphql.Null
 	}
 	return ec._RotateCertificateAuthorityPayload(ctx, sel, v)
+}
+
+func (ec *executionContext) unmarshalORuntimeInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐRuntime(ctx context.Context, v any) (model.Runtime, error) {
+	res, err := ec.unmarshalInputRuntimeInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) marshalOScaleAppPayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐScaleAppPayload(ctx context.Context, sel ast.SelectionSet, v *ScaleAppPayload) graphql.Marshaler {

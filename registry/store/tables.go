@@ -18,6 +18,7 @@ func tables(s *model.State, b *model.Batch, c *model.Change) []anyTable {
 		newTable(&s.Releases, b.Releases, b.DeletedReleases, &c.Release, releaseInUTC),
 		newTable(&s.VolumeRecords, b.VolumeRecords, b.DeletedVolumeRecords, &c.VolumeRecord, recordInUTC),
 		newTable(&s.VolumeJobs, b.VolumeJobs, b.DeletedVolumeJobs, &c.VolumeJob, jobInUTC),
+		newTable(&s.Objects, b.Objects, b.DeletedObjects, &c.Stored, func(*model.Object) {}),
 	}
 }
 

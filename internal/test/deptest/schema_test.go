@@ -2,6 +2,7 @@ package deptest_test
 
 import (
 	"os"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/vektah/gqlparser/v2"
 	"github.com/vektah/gqlparser/v2/ast"
+
+	"github.com/muster-cloud/muster/model"
 )
 
 func loadSchema(t *testing.T) *ast.Schema {
@@ -177,6 +180,23 @@ func TestSchema_DeprecationsHaveADate(t *testing.T) {
 					t.Errorf("%s.%s is deprecated without the date from which it may go", name, f.Name)
 				}
 			}
+		}
+	}
+}
+
+// The generators do not notice a field of the struct that the schema or the client's selection lacks.
+func TestSchema_HasEachFieldOfRuntime(t *testing.T) {
+	types := own(t)
+	text, err := os.ReadFile(root + "/client/operations.graphql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	fragment := regexp.MustCompile(`(?s)fragment RuntimeFields .*?\n}`).FindString(string(text))
+	for field := range reflect.TypeFor[model.Runtime]().Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if types["Runtime"].Fields.ForName(name) == nil || types["RuntimeInput"].Fields.ForName(name) == nil ||
+			!slices.Contains(strings.Fields(fragment), name) {
+			t.Errorf("%s must be in Runtime, RuntimeInput and the fragment RuntimeFields", name)
 		}
 	}
 }

@@ -28,7 +28,9 @@ func TestManual_README(t *testing.T) {
 // TestManual_Quickstart runs the commands of the quickstart.
 func TestManual_Quickstart(t *testing.T) {
 	followPage(t, "docs/quickstart.md")
-	says(t, command(t, "muster", "service", "list"), "hello")
+	until(t, "the killed service was restarted", func() bool {
+		return strings.Contains(command(t, "muster", "service", "show", "hello", "-o", "json"), `"restarts": 1`)
+	})
 }
 
 var fencedBlock = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")
@@ -162,8 +164,9 @@ func (c *checkout) awaitOutput(e pageCommand, text string) {
 var (
 	// varying matches the words that differ between runs: those with a number, a path, a user or a secret.
 	varying = regexp.MustCompile(`\S*[0-9/@…]\S*`)
-	// transient matches the lines of states that a command may skip.
-	transient = regexp.MustCompile(`PROVISIONING|PENDING|DEPLOYING|RESTARTING +RESTARTING`)
+	// transient matches the lines of states that a command may skip. A watch also skips a change of status that leaves
+	// the health as it is.
+	transient = regexp.MustCompile(`PROVISIONING|PENDING|DEPLOYING|RESTARTING`)
 )
 
 // missingLine returns the first line of a page that the output lacks, or "".

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -31,11 +32,12 @@ type report struct {
 
 	mu      sync.Mutex
 	output  map[test][]string // of the tests that run; without a name: of their package
+	causes  map[test][]string // of the tests that failed
 	results []result
 }
 
 func newReport(out io.Writer, p plan) *report {
-	return &report{out: out, plan: p, began: time.Now(), output: map[test][]string{}}
+	return &report{out: out, plan: p, began: time.Now(), output: map[test][]string{}, causes: map[test][]string{}}
 }
 
 func (r *report) record(e event) {
@@ -47,7 +49,8 @@ func (r *report) record(e event) {
 	case e.Action == "build-output":
 		fmt.Fprint(r.out, e.Output)
 	case e.Action == "output":
-		if !strings.HasPrefix(e.Output, "=== ") && !strings.Contains(e.Output, "--- PASS: ") {
+		if !strings.HasPrefix(e.Output, "=== ") && !strings.Contains(e.Output, "--- PASS: ") &&
+			!strings.HasSuffix(e.Output, " CPU seconds\n") {
 			r.output[t] = append(r.output[t], e.Output)
 		}
 	case !isSubtest && (e.Action == "pass" || e.Action == "fail"):
@@ -61,6 +64,7 @@ func (r *report) finish(ended result) {
 		if t == ended.test || ended.name == "" && t.pkg == ended.pkg {
 			if !ended.passed {
 				fmt.Fprint(r.out, strings.Join(lines, ""))
+				r.causes[t] = failureLines(lines)
 			}
 			delete(r.output, t)
 		}
@@ -76,6 +80,15 @@ func (r *report) finish(ended result) {
 		fmt.Fprintf(r.out, "%4.0f s %5d/%d  %-4s  %s (%.1f s)\n", time.Since(r.began).Seconds(),
 			len(r.results), len(r.plan.run), verdict, strings.TrimSpace(ended.pkg+" "+ended.name), ended.seconds)
 	}
+}
+
+var testMessage = regexp.MustCompile(`^\s+\w+\.go:\d+: `)
+
+// failureLines returns the first line of a test's last messages. The summary repeats them, because the end of a long
+// log is often all that is shown.
+func failureLines(output []string) []string {
+	lines := slices.DeleteFunc(slices.Clone(output), func(line string) bool { return !testMessage.MatchString(line) })
+	return lines[max(0, len(lines)-8):]
 }
 
 // summarize prints the summary, and reports whether every planned test has run and passed.
@@ -100,6 +113,7 @@ func (r *report) summarize() bool {
 			continue
 		case ended:
 			fmt.Fprintf(r.out, "failed: go test ./%s -run '^%s$'\n", t.pkg, t.name)
+			fmt.Fprint(r.out, strings.Join(r.causes[t], ""))
 		case failed < 20: // a package that does not compile has hundreds
 			fmt.Fprintln(r.out, "did not finish:", t)
 		}

@@ -52,7 +52,8 @@ func rules() []rule {
 		newRule(quick, "a take-over", `server\.TestSeveral_AnotherTakesOver`),
 		newRule(ci, "elections in real time", `server\.TestSeveral.*|registration\.TestCluster_.*`),
 
-		newRule(quick, "backups with restic", `internal/(compat/data\.TestBackup_OfAVolume|restic\..*)`, "restic"),
+		newRule(quick, "backups with restic",
+			`internal/test/compat/data\.TestBackup_OfAVolume|agent/internal/restic\..*`, "restic"),
 		newRule(quick, "real instances, networks and file owners",
 			`(archive|registry/images|agent/(nspawn|nspawn/cgroup|network|image)|internal/test/isolate)\..*`, "root"),
 		newRule(quick, "mounted file systems",

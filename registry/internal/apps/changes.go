@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -95,7 +96,7 @@ func releaseSettings(r *model.Release) []setting {
 	if s.NodeID != nil {
 		node = *s.NodeID
 	}
-	return []setting{
+	settings := []setting{
 		{"image", imageText(r)},
 		{"deployUrl", s.DeployURL},
 		{"sha256", s.SHA256},
@@ -124,6 +125,25 @@ func releaseSettings(r *model.Release) []setting {
 		{"stableFor", s.StableFor.String()},
 		{"drainFor", s.DrainFor.String()},
 	}
+	for field, value := range reflect.ValueOf(s.Runtime).Fields() {
+		settings = append(settings, setting{core.InputName(field), runtimeText(value)})
+	}
+	return settings
+}
+
+// runtimeText returns a field of model.Runtime as text. Only the default is "".
+func runtimeText(field reflect.Value) string {
+	switch {
+	case field.IsNil():
+		return ""
+	case field.Kind() == reflect.Slice:
+		var texts []string
+		for _, element := range field.Seq2() {
+			texts = append(texts, valueText(element))
+		}
+		return strings.Join(texts, "; ")
+	}
+	return cmp.Or(valueText(field), fmt.Sprint(reflect.Indirect(field)))
 }
 
 // givenText returns a setting as text, or "" if it has its default.

@@ -118,7 +118,7 @@ func (r *Registry) deployApp(v View, w *Writes, in *model.DeployAppInput, actor 
 	a.Desired = model.WantRunning
 	changes := releaseChanges(base, release)
 	out := &Deployment{App: a, Release: release, Changes: append(appChanges(before, a), changes...)}
-	isNew := len(changes) > 0 || a.TargetRelease == 0
+	isNew := !release.SameReplicas(base) || a.TargetRelease == 0
 	release.Prepared = !isNew && base.Prepared
 	review := volumes.ReviewChange(v, before, a, release)
 	if review.Refusal != nil {

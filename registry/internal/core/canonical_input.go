@@ -24,16 +24,26 @@ func inputDefaults() []any {
 // CanonicalInput returns an API input as JSON with sorted keys, without absent fields and fields that have their
 // default value. The text is the same whether the caller wrote a default out or not, and stays the same when the input
 // type gets another optional field.
-func CanonicalInput(input any) []byte {
-	defaults := map[reflect.Type]reflect.Value{}
+func CanonicalInput(input any) []byte { return canonicalizer{keepsEmpty: true}.encode(input) }
+
+// secondFormat returns the text that the second release hashed, in which an empty list is an absent one.
+func secondFormat(input any) []byte { return canonicalizer{}.encode(input) }
+
+type canonicalizer struct {
+	keepsEmpty bool
+	defaults   map[reflect.Type]reflect.Value
+}
+
+func (c canonicalizer) encode(input any) []byte {
+	c.defaults = map[reflect.Type]reflect.Value{}
 	for _, d := range inputDefaults() {
-		defaults[reflect.TypeOf(d)] = reflect.ValueOf(d)
+		c.defaults[reflect.TypeOf(d)] = reflect.ValueOf(d)
 	}
-	text, _ := json.Marshal(canonicalValue(reflect.ValueOf(input), defaults)) // cannot fail for an input of the API
+	text, _ := json.Marshal(c.valueOf(reflect.ValueOf(input))) // cannot fail for an input of the API
 	return text
 }
 
-func canonicalValue(v reflect.Value, defaults map[reflect.Type]reflect.Value) any {
+func (c canonicalizer) valueOf(v reflect.Value) any {
 	if _, special := v.Interface().(json.Marshaler); special {
 		return v.Interface()
 	}
@@ -42,22 +52,23 @@ func canonicalValue(v reflect.Value, defaults map[reflect.Type]reflect.Value) an
 		if v.IsNil() {
 			return nil
 		}
-		return canonicalValue(v.Elem(), defaults)
+		return c.valueOf(v.Elem())
 	case reflect.Slice:
 		list := make([]any, v.Len())
 		for i := range list {
-			list[i] = canonicalValue(v.Index(i), defaults)
+			list[i] = c.valueOf(v.Index(i))
 		}
 		return list
 	case reflect.Struct:
-		return canonicalFields(v, defaults)
+		return c.fieldsOf(v)
 	}
 	return v.Interface()
 }
 
-func canonicalFields(v reflect.Value, defaults map[reflect.Type]reflect.Value) map[string]any {
+func (c canonicalizer) fieldsOf(v reflect.Value) map[string]any {
 	fields := map[string]any{}
-	implied, hasDefaults := defaults[v.Type()]
+	implied, hasDefaults := c.defaults[v.Type()]
+	emptyCounts := c.keepsEmpty && isMerged(v.Type())
 	for i := range v.NumField() {
 		if !v.Type().Field(i).IsExported() {
 			continue
@@ -67,22 +78,29 @@ func canonicalFields(v reflect.Value, defaults map[reflect.Type]reflect.Value) m
 		if hasDefaults {
 			fallback = implied.Field(i)
 		}
-		if isAbsent(field) || reflect.DeepEqual(field.Interface(), fallback.Interface()) {
+		if isAbsent(field, emptyCounts) || reflect.DeepEqual(field.Interface(), fallback.Interface()) {
 			continue
 		}
-		fields[InputName(v.Type().Field(i))] = canonicalValue(field, defaults)
+		fields[InputName(v.Type().Field(i))] = c.valueOf(field)
 	}
 	return fields
 }
 
+// isMerged reports whether settings of a type are merged into an app. There, an absent list keeps the app's list, and
+// an empty one clears it.
+func isMerged(t reflect.Type) bool {
+	return t == reflect.TypeFor[model.AppSettings]() || t == reflect.TypeFor[model.BackupSettings]() ||
+		t == reflect.TypeFor[model.Runtime]()
+}
+
 // isAbsent reports whether a field is absent. A zero value is not: drainFor "0s" differs from an absent drainFor, which
 // means 5s.
-func isAbsent(v reflect.Value) bool {
+func isAbsent(v reflect.Value, emptyCounts bool) bool {
 	switch v.Kind() {
 	case reflect.Pointer:
 		return v.IsNil()
 	case reflect.Slice, reflect.Map:
-		return v.Len() == 0
+		return v.IsNil() || v.Len() == 0 && !emptyCounts
 	}
 	return false
 }

@@ -26,6 +26,7 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 		if s.StopSignal != "" || slices.ContainsFunc(s.Checks, healthCheck) || slices.ContainsFunc(s.EnvNames, HasDot) {
 			features = append(features, model.FeatureOCIImages)
 		}
+		features = append(features, s.Runtime.RequiredFeatures()...)
 		if s.SharedPort() != "" {
 			features = append(features, model.FeatureSharedPorts)
 		}

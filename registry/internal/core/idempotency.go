@@ -24,7 +24,7 @@ func (r *Core) NewRequest(p model.Principal, id string, input any) *Request {
 		return nil
 	}
 	return &Request{
-		principal: p.Identity(), id: id, input: input, hash: hashOf(CanonicalInput(input)),
+		principal: p.Identity(), id: id, input: input, hash: hashInput(input),
 		ttl: r.Opts.RequestTTL, now: state.Stamp(r.Opts.Now()),
 	}
 }
@@ -39,7 +39,7 @@ func (o *Request) EarlierResult(v View) (string, error) {
 	switch {
 	case before == nil || o.now.Sub(before.At) >= o.ttl:
 		return "", nil
-	case before.Hash != o.hash && before.Hash != hashOf(firstFormat(o.input)):
+	case !o.hasHash(before.Hash):
 		return "", model.Errorf(model.Conflict,
 			"the requestId %q was already used with a different input, which created %s: use a new requestId",
 			o.id, before.ObjectID)
@@ -52,6 +52,21 @@ func (o *Request) Record(w *Writes, objectID string) {
 	if o != nil {
 		w.Request(&model.Request{Principal: o.principal, RequestID: o.id, Hash: o.hash, ObjectID: objectID, At: o.now})
 	}
+}
+
+// hasHash reports whether this or an earlier release would store a hash for the input.
+func (o *Request) hasHash(stored string) bool {
+	return stored == o.hash || stored == hashOf(secondFormat(o.input)) || stored == hashOf(firstFormat(o.input))
+}
+
+// hashInput returns the hash to store. That of a deployment is marked, so that it never equals the secondFormat of the
+// same input with an empty list.
+func hashInput(input any) string {
+	hash := hashOf(CanonicalInput(input))
+	if _, merged := input.(model.DeployAppInput); merged {
+		return "3:" + hash
+	}
+	return hash
 }
 
 func hashOf(text []byte) string {

@@ -144,9 +144,13 @@ func (r *Registry) NewService(v View, in *model.DeployServiceInput) *model.Servi
 		Restart: model.RestartPolicy{}.WithDefaults(), Status: model.ServicePending, Health: model.HealthUnknown,
 		Desired: model.WantRunning, Generation: 1, CreatedAt: state.Stamp(r.Opts.Now()),
 		Checks: []model.Check{}, CheckResults: []model.CheckResult{},
+		Runtime: in.Runtime,
 	}
 	if in.Restart != nil {
 		s.Restart = in.Restart.WithDefaults()
+	}
+	if s.Runtime.StopGrace != nil {
+		s.StopSignal = cmp.Or(s.StopSignal, "SIGTERM") // without one, a removal kills the process
 	}
 	s.DrainFor = model.DefaultDrainFor
 	if in.DrainFor != nil {

@@ -50,8 +50,12 @@ func (r *Registry) Assignments(ctx context.Context, uid model.NodeUID, incarnati
 func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 	longest := time.Duration(0)
 	services := v.ServicesOf(i.ID)
+	var runtime model.Runtime
 	for _, s := range services {
 		longest = max(longest, s.DrainFor)
+		if s.OwnsInstance {
+			runtime = s.Runtime
+		}
 	}
 	addr := i.Addr
 	if i.Isolated {
@@ -66,6 +70,7 @@ func assignment(v View, i *model.Instance, now time.Time) *model.Assignment {
 		Entrypoint: i.Entrypoint, Capabilities: i.AddedCapabilities, Lease: i.Lease,
 		Idle:  slices.ContainsFunc(services, func(s *model.Service) bool { return s.OwnsInstance }),
 		Drain: fleet.DrainTimeLeft(i.DrainUntil, longest, now), Services: serviceAssignments(v, services, now),
+		Runtime: runtime,
 	}
 }
 
@@ -86,6 +91,7 @@ func serviceAssignments(v View, services []*model.Service, now time.Time) []*mod
 			Port: s.Port, Publish: s.Publish, Checks: s.Checks, Restart: s.Restart, StopSignal: s.StopSignal,
 			Record: recordOf(v, s), MissingEnv: missingEnv(s),
 			SharedPort: s.SharedPort(), Standby: standby,
+			Runtime: s.Runtime,
 		})
 	}
 	return out

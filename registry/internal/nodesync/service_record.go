@@ -30,6 +30,7 @@ func recordOf(v View, s *model.Service) string {
 			Port: s.Port, Publish: s.Publish, Checks: s.Checks, StopSignal: s.StopSignal,
 			Restart: &restart, RegisterWhenStable: s.RegisterWhenStable,
 			StableFor: s.StableFor, RequireReachable: s.RequireReachable, DrainFor: &drain,
+			Runtime: s.Runtime,
 		},
 	})
 	if err != nil || len(text) > model.MaxRecordBytes {
@@ -46,7 +47,12 @@ func (r *Registry) parseRecord(text string, in model.InstanceID) *serviceRecord 
 	}
 	s := &record.Service
 	s.InstanceID, s.Type, s.Env, s.RequestID = &in, nil, nil, ""
-	err := s.Validate()
+	checked := *s
+	if record.OwnsInstance { // it may have settings that only a new instance takes
+		checked.InstanceID = nil
+		checked.Type = new(model.Small)
+	}
+	err := checked.Validate()
 	if record.Announced {
 		announced := model.RegisterServiceInput{
 			InstanceID: in, Name: s.Name, Port: s.Port, Publish: s.Publish, Checks: s.Checks,

@@ -71,6 +71,7 @@ func Add(s *model.State, c *model.Change) {
 	s.Entries = with(s.Entries, c.Entry)
 	s.Apps, s.Releases = with(s.Apps, c.App), with(s.Releases, c.Release)
 	s.VolumeRecords, s.VolumeJobs = with(s.VolumeRecords, c.VolumeRecord), with(s.VolumeJobs, c.VolumeJob)
+	s.Objects = with(s.Objects, c.Stored)
 }
 
 func with[T any](list []*T, object *T) []*T {

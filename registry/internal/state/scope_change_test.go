@@ -11,7 +11,7 @@ import (
 
 // The changes have no object, so none is on a node of the scope.
 func TestSeesChange_DeniesByDefault(t *testing.T) {
-	source, err := os.ReadFile("../../../change.go")
+	source, err := os.ReadFile("../../../model/change.go")
 	declared := regexp.MustCompile(`ChangeKind = "(\w+)"`).FindAllSubmatch(source, -1)
 	if err != nil || len(declared) < 12 {
 		t.Fatalf("%d kinds are declared: %v", len(declared), err)

@@ -12,7 +12,7 @@ import (
 func kinds() []anyKind {
 	return []anyKind{
 		nodes(), instances(), services(), conditions(), images(), entries(), keys(), tokens(), apps(), releases(),
-		volumeRecords(), volumeJobs(),
+		volumeRecords(), volumeJobs(), objects(""),
 	}
 }
 

@@ -1,0 +1,143 @@
+package registry_test
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// runtimeExamples has values for the fields of model.Runtime that do not accept those of fillValue.
+var runtimeExamples = model.Runtime{}
+
+// fillValue sets a value, and everything in it, to something other than zero.
+func fillValue(v reflect.Value) {
+	switch v.Kind() {
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fillValue(v.Elem())
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+		fillValue(v.Index(0))
+	case reflect.Struct:
+		for _, field := range v.Fields() {
+			fillValue(field)
+		}
+	case reflect.Map:
+		v.Set(reflect.ValueOf(model.Map{"a": "b"}))
+	case reflect.String:
+		v.SetString("example")
+	case reflect.Bool:
+		v.SetBool(true)
+	case reflect.Int64:
+		v.SetInt(int64(7 * time.Second))
+	default:
+		v.SetInt(64)
+	}
+}
+
+// eachRuntimeField runs a subtest for each field, with its name in the API and settings in which only it is set.
+func eachRuntimeField(t *testing.T, test func(t *testing.T, name string, runtime model.Runtime)) {
+	for field, example := range reflect.ValueOf(runtimeExamples).Fields() {
+		var runtime model.Runtime
+		value := reflect.ValueOf(&runtime).Elem().FieldByIndex(field.Index)
+		value.Set(example)
+		if example.IsNil() {
+			fillValue(value)
+		}
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		t.Run(name, func(t *testing.T) { test(t, name, runtime) })
+	}
+}
+
+func TestRuntime_EachFieldRollsOut(t *testing.T) {
+	f := newFarm(t, 4096)
+	f.deployApp(webApp(0))
+	eachRuntimeField(t, func(t *testing.T, name string, runtime model.Runtime) {
+		before := f.Seen(ctx).App("web").LatestRelease
+		in := model.DeployAppInput{AppSettings: model.AppSettings{Runtime: runtime}}
+		d := f.deployApp(in)
+		same(t, "the release", before+1, d.Release.Number)
+		same(t, "its replicas", runtime, d.Release.Replica(1).Runtime)
+		if len(d.Changes) != 1 || d.Changes[0].Field != name || d.Changes[0].From != "" || d.Changes[0].To == "" {
+			t.Errorf("the changes are %+v", d.Changes)
+		}
+		same(t, "the release after the same input", before+1, f.deployApp(in).Release.Number)
+		other := f.deployApp(model.DeployAppInput{Env: model.Map{"A": name}})
+		same(t, "after another change", runtime, other.Release.Spec.Runtime)
+		reset := f.deployApp(model.DeployAppInput{Reset: []string{name}})
+		same(t, "after a reset", model.Runtime{}, reset.Release.Spec.Runtime)
+	})
+}
+
+func TestRuntime_EachFieldReachesTheAgent(t *testing.T) {
+	eachRuntimeField(t, func(t *testing.T, _ string, runtime model.Runtime) {
+		dir := t.TempDir()
+		w := open(t, setup{dir: dir})
+		a := &agentOf{}
+		register := func(features []string) {
+			in := nodeInput("a", 4, 4096)
+			in.Features = features
+			if a.node != nil {
+				in.UID = &a.node.UID
+			}
+			out, err := w.RegisterNode(ctx, in)
+			if err != nil {
+				t.Fatal(err)
+			}
+			a.node = out.Node
+		}
+		in := model.DeployServiceInput{Name: "web", Type: new(model.Nano), Command: []string{"x"}, Runtime: runtime}
+		register(slices.DeleteFunc(model.Features(), func(f string) bool { return slices.Contains(runtime.RequiredFeatures(), f) }))
+		_, _, err := w.DeployService(ctx, in)
+		wantCode(t, err, model.NoCapacity) // an older agent would ignore the field
+		w.stop()
+		restore := snapshot(t, dir)
+
+		w = open(t, setup{dir: dir})
+		w.returns(t, a.node)
+		register(append(model.Features(), runtime.RequiredFeatures()...))
+		if _, _, err := w.DeployService(ctx, in); err != nil {
+			t.Fatal(err)
+		}
+		a.runServices(t, w)
+		check := func(when string) {
+			a.reports(t, w)
+			same(t, "the service "+when, runtime, a.assigned(t, w, "web").Runtime)
+			same(t, "the instance "+when, runtime, a.desired.Instances[0].Runtime)
+		}
+		check("at first")
+		w.stop()
+		w = open(t, setup{dir: dir})
+		check("after a restart")
+		w.stop()
+		restore()
+		w = open(t, setup{dir: dir})
+		check("after a restore")
+	})
+}
+
+func TestRuntime_TheDeadlineCoversTheStopGrace(t *testing.T) {
+	f := newFarm(t, 4096)
+	in := webApp(1)
+	in.Runtime.StopGrace = new(20 * time.Minute)
+	same(t, "the deadline", model.DefaultDeadline+20*time.Minute, f.deployApp(in).App.Rollout.Deadline)
+	for _, bad := range []time.Duration{-1, model.MaxStopGrace + 1} {
+		in.Runtime.StopGrace = &bad
+		_, err := f.DeployApp(ctx, in)
+		wantCode(t, err, model.Invalid)
+	}
+}
+
+func TestRelease_EachFieldOfItsSpecNeedsARollout(t *testing.T) {
+	for field := range reflect.TypeFor[model.DeployServiceInput]().Fields() {
+		var changed model.Release
+		fillValue(reflect.ValueOf(&changed.Spec).Elem().FieldByIndex(field.Index))
+		if changed.SameReplicas(&model.Release{}) {
+			t.Errorf("a change of %s replaces no replica", field.Name)
+		}
+	}
+}

@@ -7,12 +7,25 @@ import (
 	"io"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
-	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/cli/internal/access"
+	"github.com/muster-cloud/muster/cli/internal/app"
+	"github.com/muster-cloud/muster/cli/internal/buildversion"
+	"github.com/muster-cloud/muster/cli/internal/cluster"
+	"github.com/muster-cloud/muster/cli/internal/daemon"
+	"github.com/muster-cloud/muster/cli/internal/discovery"
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/flagvalue"
+	"github.com/muster-cloud/muster/cli/internal/help"
+	"github.com/muster-cloud/muster/cli/internal/image"
+	"github.com/muster-cloud/muster/cli/internal/inspect"
+	"github.com/muster-cloud/muster/cli/internal/instance"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/node"
+	"github.com/muster-cloud/muster/cli/internal/service"
+	"github.com/muster-cloud/muster/cli/internal/volume"
 )
 
 // Std is the environment of a process: its streams and variables.
@@ -28,43 +41,28 @@ func OS() Std {
 	return Std{Program: os.Args[0], In: os.Stdin, Out: os.Stdout, Err: os.Stderr, LookupEnv: os.LookupEnv}
 }
 
-// app has the environment and the flags that all commands share.
-type app struct {
-	std     Std
-	server  string
-	context string // saved by `muster login`; empty: the current one
-	keyFile string
-	caFile  string
-	format  format
-	timeout time.Duration
-	noColor bool
-
-	serverGiven, contextGiven bool      // by a flag, not by a variable
-	endpoint                  *endpoint // nil: not resolved yet
-}
-
 // Main runs one command line, without the program name, and returns the exit code. It returns when the command
 // has ended, or soon after ctx is cancelled.
 func Main(ctx context.Context, args []string, std Std) int {
-	a := &app{std: std, format: formatTable}
-	root := a.root()
-	root.SetArgs(spellForServer(hideSecretArguments(args)))
+	cli := kit.New(kit.Std(std))
+	root := newRootCommand(cli)
+	root.SetArgs(access.RewriteServerFlag(hideSecretArguments(args)))
 	command, err := root.ExecuteContextC(ctx)
-	err = a.explain(err)
-	if status, ok := errors.AsType[exitStatus](err); ok {
+	err = cli.ExplainError(err)
+	if status, ok := errors.AsType[exit.Status](err); ok {
 		return int(status)
 	}
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
-		a.say("%s", interruption(command))
-		return exitInterrupted
+		cli.Notify("%s", interruption(command))
+		return exit.Interrupted
 	}
 	if err != nil {
-		_, _ = fmt.Fprint(std.Err, describe(err))
+		_, _ = fmt.Fprint(std.Err, exit.FormatError(err))
 	}
 	if err != nil && command.CommandPath() == "muster exec" { // other codes come from the command that was run
-		return exitExecFailed
+		return exit.ExecFailed
 	}
-	return exitCode(err)
+	return exit.CodeOf(err)
 }
 
 // interruption returns the message for a command that was interrupted.
@@ -85,107 +83,64 @@ Clients can watch every change.
 
 Every setting is both a flag and an environment variable; the flag takes precedence.`
 
-// root returns the root command.
-func (a *app) root() *cobra.Command {
-	root := group("muster", "Manage a small cloud of systemd-nspawn containers",
-		a.devCommand(), a.serverCommand(), a.agentCommand(), a.imageCommand(), a.volumeCommand(), a.simCommand(),
-		a.machineCommand(), a.nodeCommand(), a.instanceCommand(), a.serviceCommand(),
-		a.deployCommand(), a.appCommand(),
-		a.clusterCommand(), a.brakeCommand(), a.watchCommand(),
-		a.logsCommand("INSTANCE|SERVICE|APP"), a.execCommand(), a.whyCommand(),
-		a.registrationCommand(), a.renderCommand(),
-		a.keyCommand(), a.tokenCommand(), a.caCommand(), a.backupCommand(),
-		a.auditCommand(), a.whoamiCommand(), a.consoleCommand(), a.playgroundCommand(),
-		a.loginCommand(), a.logoutCommand(), a.contextCommand(),
-		a.doctorCommand(), a.completionCommand(), a.manCommand(), a.versionCommand(), exitCodesTopic(), a.shimCommand(),
+// newRootCommand returns the root command.
+func newRootCommand(cli *kit.CLI) *cobra.Command {
+	root := kit.NewGroup("muster", "Manage a small cloud of systemd-nspawn containers",
+		daemon.DevCommand(cli),
+		daemon.ServerCommand(cli),
+		daemon.AgentCommand(cli),
+		image.Command(cli),
+		volume.Command(cli),
+		cluster.SimCommand(cli),
+		node.MachineCommand(cli),
+		node.Command(cli),
+		instance.Command(cli),
+		service.Command(cli),
+		app.DeployCommand(cli),
+		app.Command(cli),
+		cluster.Command(cli),
+		cluster.BrakeCommand(cli),
+		inspect.WatchCommand(cli),
+		inspect.LogsCommand(cli, "INSTANCE|SERVICE|APP"),
+		inspect.ExecCommand(cli),
+		inspect.WhyCommand(cli),
+		discovery.RegistrationCommand(cli),
+		discovery.RenderCommand(cli),
+		access.KeyCommand(cli),
+		access.TokenCommand(cli),
+		access.CACommand(cli),
+		cluster.BackupCommand(cli),
+		access.AuditCommand(cli),
+		access.WhoamiCommand(cli),
+		access.ConsoleCommand(cli),
+		access.PlaygroundCommand(cli),
+		access.LoginCommand(cli),
+		access.LogoutCommand(cli),
+		access.ContextCommand(cli),
+		daemon.DoctorCommand(cli),
+		help.CompletionCommand(cli),
+		help.ManCommand(),
+		help.VersionCommand(cli),
+		help.ExitCodesTopic(),
+		daemon.ShimCommand(),
 	)
 	root.Long = rootLong
 	root.SilenceErrors, root.SilenceUsage = true, true
-	root.Version = readBuildInfo().String()
+	root.Version = buildversion.ReadInfo().String()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().Bool("version", false, "print the version")
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
-		a.noteGiven(c)
-		return a.finishFlags(c.Flags())
+		cli.RecordGivenFlags(c)
+		return cli.FinishFlags(c.Flags())
 	}
-	root.SetIn(a.std.In)
-	root.SetOut(a.std.Out)
-	root.SetErr(a.std.Err)
-	settings(root.PersistentFlags(), func(f *pflag.FlagSet) {
-		f.StringVar(&a.server, "server", client.DefaultURL, "`URL` of the server")
-		f.StringVar(&a.context, "context", "",
-			"`NAME` of the context to use, from muster context list; if unset, the current one")
-		f.StringVar(&a.keyFile, "key-file", "", "`FILE` with the access key; MUSTER_KEY can contain the key itself")
-		f.StringVar(&a.caFile, "ca", "",
-			"`FILE` with CA certificates to verify the server with; if unset, those of this machine")
-		f.VarP(&a.format, "output", "o", "`FORMAT` of results: table, json or yaml")
-		f.DurationVar(&a.timeout, "timeout", 30*time.Second, "maximum time for one call, including retries")
-		f.BoolVar(&a.noColor, "no-color", false, "disable colour; NO_COLOR has the same effect")
-	})
-	root.SetFlagErrorFunc(flagError)
-	root.SetUsageFunc(a.printUsage)
-	acceptSpellings(root)
-	a.complete(root)
-	suggest(root)
+	root.SetIn(cli.Std.In)
+	root.SetOut(cli.Std.Out)
+	root.SetErr(cli.Std.Err)
+	kit.DeclareSettings(root.PersistentFlags(), cli.DeclareSharedFlags)
+	root.SetFlagErrorFunc(kit.ExplainFlagError)
+	root.SetUsageFunc(func(c *cobra.Command) error { return help.PrintUsage(cli, c) })
+	flagvalue.AcceptSpellings(kit.WalkCommands(root))
+	cli.RegisterCompletions(root)
+	kit.AddSuggestions(root)
 	return root
-}
-
-func flagError(c *cobra.Command, err error) error {
-	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		return badValue("--"+invalid.GetFlag().Name, invalid.GetFlag(), invalid.GetValue(), err)
-	}
-	return usageError("%s; see %s --help", err.Error(), c.CommandPath())
-}
-
-// group returns a command that only has subcommands.
-func group(use, short string, commands ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{
-		Use: use, Short: short, Args: cobra.ArbitraryArgs,
-		RunE: func(c *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return c.Help()
-			}
-			hint := "see " + c.CommandPath() + " --help"
-			if similar := suggestions(c, args[0]); len(similar) > 0 {
-				hint = "did you mean " + listed(similar, "or") + "?"
-			}
-			return usageError("%s has no command %s; %s", c.CommandPath(), quote(args[0]), hint)
-		},
-	}
-	c.AddCommand(commands...)
-	return c
-}
-
-// exactly requires n arguments; what describes them in the error.
-func exactly(n int, what string) cobra.PositionalArgs {
-	return func(c *cobra.Command, args []string) error {
-		if len(args) != n {
-			return usageError("%s takes %s, not %s; see %s --help",
-				c.CommandPath(), what, counted(len(args), "word"), c.CommandPath())
-		}
-		return nil
-	}
-}
-
-// atLeast requires n or more arguments.
-func atLeast(n int, what string) cobra.PositionalArgs {
-	return func(c *cobra.Command, args []string) error {
-		if len(args) < n {
-			return exactly(n, what)(c, args)
-		}
-		return nil
-	}
-}
-
-// connect returns a client of the selected server. Each call ends within --timeout.
-func (a *app) connect() (*client.Client, error) {
-	if a.timeout <= 0 {
-		return nil, usageError("--timeout %s has to be above 0s; use for example 30s", a.timeout)
-	}
-	t, err := a.resolveEndpoint()
-	if err != nil {
-		return nil, err
-	}
-	a.warnOfPlainText(t)
-	return client.New(a.clientOptions(t))
 }

@@ -46,14 +46,14 @@ func TestFlags_HaveAnEffect(t *testing.T) {
 			case variable == nil:
 				t.Errorf("%s --%s: no declaration was found; bind it to a variable", c.CommandPath(), name)
 			case !code.uses(variable) && inherited:
-				t.Errorf("%s --%s has no effect; use it, or see shared_flags.go", c.CommandPath(), name)
+				t.Errorf("%s --%s has no effect; use it, or see kit.Ignores", c.CommandPath(), name)
 			case !code.uses(variable):
 				t.Errorf("%s --%s has no effect; use it or hide it", c.CommandPath(), name)
 			}
 		}
 		c.InheritedFlags().VisitAll(func(f *pflag.Flag) {
 			if !slices.Contains(listed, f.Name) && code.uses(code.variable(f.Name, true)) {
-				t.Errorf("%s uses --%s, but its help omits it; see shared_flags.go", c.CommandPath(), f.Name)
+				t.Errorf("%s uses --%s, but its help omits it; see kit.Ignores", c.CommandPath(), f.Name)
 			}
 		})
 	}

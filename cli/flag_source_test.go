@@ -74,17 +74,17 @@ func (m *moduleSource) Import(path string) (*types.Package, error) {
 	config := types.Config{Importer: m, Error: func(error) {}}
 	m.packages[path], _ = config.Check(path, m.files, files, &m.info) // the errors are about other modules
 	for _, file := range files {
-		m.index(file)
+		m.index(file, dir == "/cli" || strings.HasPrefix(dir, "/cli/internal/"))
 	}
 	return m.packages[path], nil
 }
 
-func (m *moduleSource) index(file *ast.File) {
+func (m *moduleSource) index(file *ast.File, isCLI bool) {
 	for node := range ast.Preorder(file) {
 		switch n := node.(type) {
 		case *ast.FuncDecl:
 			m.functions[m.info.Defs[n.Name]] = n
-			if file.Name.Name == "cli" {
+			if isCLI {
 				m.cli = append(m.cli, n)
 			}
 		case *ast.Field:
@@ -149,7 +149,7 @@ func (m *moduleSource) command(c *cobra.Command) *commandSource {
 	file, line := runtime.FuncForPC(entry).FileLine(entry)
 	for _, f := range m.cli {
 		from, to := m.files.Position(f.Pos()), m.files.Position(f.End())
-		if filepath.Base(from.Filename) == filepath.Base(file) && from.Line <= line && line <= to.Line {
+		if strings.HasSuffix(file, strings.TrimPrefix(from.Filename, "..")) && from.Line <= line && line <= to.Line {
 			s.constructor = f
 		}
 	}
@@ -180,7 +180,8 @@ func (s *commandSource) visitMethods() {
 }
 
 func calledByLibrary(method *types.Func) bool {
-	return method.Name() == "ServeHTTP" || method.Exported() && strings.HasPrefix(method.Pkg().Path(), modulePath+"/graph")
+	return method.Name() == "ServeHTTP" ||
+		method.Exported() && strings.HasPrefix(method.Pkg().Path(), modulePath+"/graph")
 }
 
 // methodKey qualifies an unexported name with its package.
@@ -205,7 +206,8 @@ func (s *commandSource) visit(function ast.Node) {
 		case *types.Var:
 			s.noteUse(o, id, parents)
 		case *types.TypeName:
-			if t, ok := o.Type().(*types.Named); ok {
+			// kit.CLI is behind no interface, but libraries have functions with the names of its methods.
+			if t, ok := o.Type().(*types.Named); ok && o.Name() != "CLI" {
 				s.named[t] = true
 			}
 		case *types.Func, nil:
@@ -266,7 +268,8 @@ func (s *commandSource) variable(flag string, inherited bool) (computed types.Ob
 	queue := []*ast.FuncDecl{s.constructor}
 	arguments := map[types.Object]types.Object{}
 	if inherited {
-		queue[0] = s.cli[slices.IndexFunc(s.cli, func(f *ast.FuncDecl) bool { return f.Name.Name == "root" })]
+		declaresShared := func(f *ast.FuncDecl) bool { return f.Name.Name == "DeclareSharedFlags" }
+		queue[0] = s.cli[slices.IndexFunc(s.cli, declaresShared)]
 	}
 	for i := 0; i < len(queue); i++ {
 		for node := range ast.Preorder(queue[i]) {
@@ -302,14 +305,15 @@ func (m *moduleSource) noteArguments(node ast.Node, arguments map[types.Object]t
 	}
 }
 
-// flagDeclaration recognizes f.IntVar(&target, name, …), sizeVar(f, &target, name, …) and target = f.Int(name, …).
+// flagDeclaration recognizes f.IntVar(&target, name, …), flagvalue.SizeVar(f, &target, name, …) and
+// target = f.Int(name, …).
 func flagDeclaration(node ast.Node) (target, name ast.Expr) {
 	switch n := node.(type) {
 	case *ast.CallExpr:
 		if len(n.Args) < 3 || !declaresFlag.MatchString(types.ExprString(n.Fun)) {
 			break
 		}
-		if _, method := n.Fun.(*ast.SelectorExpr); method {
+		if !strings.HasPrefix(types.ExprString(n.Fun), "flagvalue.") {
 			return n.Args[0], n.Args[1]
 		}
 		return n.Args[1], n.Args[2]

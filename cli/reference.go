@@ -8,6 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/internal/phrase"
 )
 
 // CommandReference returns a table of every command in Markdown: its path, what it does and its own flags.
@@ -29,8 +32,8 @@ func CommandReference() string {
 			continue
 		}
 		header(group.CommandPath())
-		for c := range tree(group) {
-			if c.IsAvailableCommand() && !isGroup(c) {
+		for c := range kit.WalkCommands(group) {
+			if c.IsAvailableCommand() && !kit.IsGroup(c) {
 				row(c)
 			}
 		}
@@ -50,8 +53,8 @@ func SettingReference() string {
 				return
 			}
 			_, text := pflag.UnquoteUsage(f)
-			variables := f.Annotations[variableKey]
-			standard := cmp.Or(code(shortDuration(f.DefValue)), "none")
+			variables := f.Annotations[kit.VariableKey]
+			standard := cmp.Or(code(phrase.ShortDuration(f.DefValue)), "none")
 			fmt.Fprintf(&b, "| `--%s` | %s | %s | %s |\n", f.Name,
 				standard, cell(text), cmp.Or(code(variables...), "–"))
 		})
@@ -68,7 +71,7 @@ func SettingReference() string {
 
 // referenceRoot returns the commands in the order of their names, without the surroundings of a process.
 func referenceRoot() *cobra.Command {
-	return (&app{format: formatTable, std: Std{LookupEnv: func(string) (string, bool) { return "", false }}}).root()
+	return newRootCommand(kit.New(kit.Std{LookupEnv: func(string) (string, bool) { return "", false }}))
 }
 
 // flagNames lists the flags that a command does not share with the others. Settings of the server and the agent are

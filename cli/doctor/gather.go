@@ -23,6 +23,7 @@ import (
 	"github.com/muster-cloud/muster/agent/nspawn"
 	"github.com/muster-cloud/muster/agent/nspawn/cgroup"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/loopback"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -143,7 +144,7 @@ func lookForNames(machines *nspawn.Driver, setting string) Names {
 
 // lookAtPort listens for a moment. If that fails, it identifies an agent that uses the port.
 func lookAtPort(ctx context.Context, o Options) Port {
-	p := Port{Address: o.Listen, Loopback: isLoopback(o.Listen)}
+	p := Port{Address: o.Listen, Loopback: loopback.IsHostPort(o.Listen)}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.Listen)
 	if err == nil {
 		_ = listener.Close()
@@ -249,19 +250,9 @@ func get(ctx context.Context, address string, patience time.Duration) ([]byte, e
 	return body.Bytes(), err
 }
 
-func isLoopback(address string) bool {
-	host, _, err := net.SplitHostPort(address)
-	return err == nil && isLoopbackHost(host)
-}
-
-func isLoopbackHost(host string) bool {
-	ip, err := netip.ParseAddr(host)
-	return strings.EqualFold(host, "localhost") || err == nil && ip.IsLoopback()
-}
-
 // isLocal reports whether a host name or address belongs to this machine.
 func isLocal(host string) bool {
-	if isLoopbackHost(host) {
+	if loopback.IsHost(host) {
 		return true
 	}
 	addrs, err := net.InterfaceAddrs()

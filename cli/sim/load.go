@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -51,7 +52,7 @@ func (s *simulation) load(ctx context.Context) error {
 // awaitNodes waits until all agents have registered. It returns false if ctx ends first.
 func (s *simulation) awaitNodes(ctx context.Context) bool {
 	for s.meter.registrations.Load() < int64(s.o.Nodes) {
-		if !pause(ctx, 50*time.Millisecond) {
+		if !delay.Sleep(ctx, 50*time.Millisecond) {
 			return false
 		}
 	}
@@ -78,7 +79,7 @@ func (s *simulation) launch(ctx context.Context, k int64) error {
 		case !passes(err):
 			return err
 		}
-		if !pause(ctx, again) {
+		if !delay.Sleep(ctx, again) {
 			return nil
 		}
 	}
@@ -144,7 +145,7 @@ func (s *simulation) terminate(ctx context.Context, id model.InstanceID) {
 			return
 		}
 		s.meter.failed(ctx, err)
-		if !passes(err) || !pause(ctx, again) {
+		if !passes(err) || !delay.Sleep(ctx, again) {
 			return
 		}
 	}
@@ -173,7 +174,7 @@ func (s *simulation) empty(ctx context.Context) error {
 		if len(instances) == 0 {
 			return nil
 		}
-		if !pause(ctx, 100*time.Millisecond) {
+		if !delay.Sleep(ctx, 100*time.Millisecond) {
 			return model.Errorf(model.Unavailable,
 				"instances are left after %s of cleaning up: %v; terminate them with muster instance terminate",
 				cleanTimeout, instances)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -60,7 +61,7 @@ func (m *meter) RegisterNode(ctx context.Context, input model.RegisterNodeInput)
 
 // Heartbeat sends a heartbeat and measures it.
 func (m *meter) Heartbeat(ctx context.Context, input model.HeartbeatInput) (*model.Beat, error) {
-	if m.jitter > 0 && !pause(ctx, rand.N(m.jitter)) {
+	if m.jitter > 0 && !delay.Sleep(ctx, rand.N(m.jitter)) {
 		return nil, ctx.Err()
 	}
 	began := time.Now()
@@ -70,16 +71,4 @@ func (m *meter) Heartbeat(ctx context.Context, input model.HeartbeatInput) (*mod
 	}
 	m.failed(ctx, err)
 	return beat, err
-}
-
-// pause waits for d. It returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
 }

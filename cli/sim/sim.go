@@ -16,6 +16,7 @@ import (
 	"github.com/muster-cloud/muster/agent"
 	"github.com/muster-cloud/muster/agent/hollow"
 	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -127,7 +128,7 @@ func (s *simulation) stay(ctx context.Context) error {
 
 // agent runs one agent after its start delay.
 func (s *simulation) agent(ctx context.Context, k int) error {
-	if turn := s.o.Ramp * time.Duration(k) / time.Duration(s.o.Nodes); !pause(ctx, turn) {
+	if turn := s.o.Ramp * time.Duration(k) / time.Duration(s.o.Nodes); !delay.Sleep(ctx, turn) {
 		return nil
 	}
 	name := fmt.Sprintf("%s-%d", s.o.Prefix, k+1)

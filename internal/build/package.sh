@@ -43,7 +43,7 @@ build() { # arch, file
 		esac
 	fi
 	env CGO_ENABLED=1 GOARCH="$1" ${cc:+CC=$cc} go build -trimpath \
-		-ldflags="-s -w -X $(go list -m)/cli.packageVersion=${VERSION#v}" -o "$2" ./cmd/muster
+		-ldflags="-s -w -X $(go list -m)/cli/internal/buildversion.packageVersion=${VERSION#v}" -o "$2" ./cmd/muster
 }
 
 # newest_glibc prints the lowest version of the C library that a program runs with.

@@ -1,0 +1,3 @@
+// Package app has `muster deploy` and `muster app`, which request rollouts and follow them. The server carries them
+// out.
+package app

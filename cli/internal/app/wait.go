@@ -1,0 +1,197 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/volume"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+func declareAppWait(f *pflag.FlagSet, w *kit.WaitFlags) {
+	f.BoolVar(&w.Wanted, "wait", false, "show each step until the app is as requested, or its release has failed")
+	f.DurationVar(&w.Timeout, "wait-timeout", 30*time.Minute, "maximum time for --wait")
+}
+
+// finishDeployment prints what a deployment changes, waits if --wait is set, and prints the app.
+func finishDeployment(
+	ctx context.Context, cli *kit.CLI, api *client.Client, d *client.Deployment, w kit.WaitFlags,
+) error {
+	if cli.Format == output.AsTable && (d.Release.Number > 1 || d.App.CurrentRelease != 0) { // at first, all is new
+		printChanges(cli.Std.Err, d.Changes)
+	}
+	volume.PrintPlanOutcome(cli, d)
+	wait := Wait{API: api, App: d.App, release: d.Release}
+	failure := awaitApp(ctx, cli, &wait, w)
+	if _, missed := errors.AsType[*exit.WaitError](failure); failure != nil && !missed {
+		return failure
+	}
+	d.App, d.Release = wait.App, wait.release
+	if failure != nil && d.Release.Status == model.ReleaseFailed {
+		printOutput(cli.Std.Err, d.Release)
+	}
+	return errors.Join(failure, cli.PrintResult(d, func(out io.Writer) { printApps(cli, out, []*client.App{d.App}) }))
+}
+
+// finishApp waits if --wait is set, and prints the app.
+func finishApp(ctx context.Context, cli *kit.CLI, wait Wait, w kit.WaitFlags) error {
+	o := wait.App
+	failure := awaitApp(ctx, cli, &wait, w)
+	if _, missed := errors.AsType[*exit.WaitError](failure); failure != nil && !missed {
+		return failure
+	}
+	if wait.gone && cli.Format == output.AsTable {
+		_, err := fmt.Fprintf(cli.Std.Out, "%s was removed\n", output.AppPath(o))
+		return errors.Join(failure, err)
+	}
+	return errors.Join(failure, cli.PrintResult(wait.App, func(out io.Writer) {
+		printApps(cli, out, []*client.App{wait.App})
+	}))
+}
+
+// awaitApp prints one line for each state of the app until the wait is decided.
+func awaitApp(ctx context.Context, cli *kit.CLI, wait *Wait, w kit.WaitFlags) error {
+	if !w.Wanted {
+		return nil
+	}
+	began, last := time.Now(), ""
+	return wait.Run(ctx, w.Timeout, func(o *client.App) {
+		text := fmt.Sprintf("%d/%d ready, %d on release %d  %s", o.ReadyReplicas, o.Replicas, o.UpdatedReplicas,
+			cmp.Or(o.TargetRelease, o.LatestRelease),
+			output.OneLine(strings.TrimSuffix(string(o.Status)+": "+o.StatusReason, ": ")))
+		if text != last {
+			_, _ = fmt.Fprintf(cli.Std.Err, "%4.0fs  %s\n", time.Since(began).Seconds(), text)
+		}
+		last = text
+	})
+}
+
+// Wait waits until an app is as a mutation has requested.
+type Wait struct {
+	API     *client.Client
+	App     *client.App     // the last known state
+	release *client.Release // to be rolled out; nil: none
+	pauses  bool            // the mutation has paused the rollout
+	gone    bool
+}
+
+// Run calls show with each new state of the app. It returns a *WaitError if the app can no longer get there, or if the
+// time is up.
+func (w *Wait) Run(ctx context.Context, timeout time.Duration, show func(*client.App)) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	id, requested := w.App.ID, *w.App
+	events := make(chan *client.App)
+	watching.Go(func() { // if it fails, polling continues
+		_ = w.API.WatchApps(ctx, &model.AppFilter{ID: &id}, client.WatchOptions{}, func(e client.Event) error {
+			select {
+			case events <- e.App:
+			case <-ctx.Done():
+			}
+			return ctx.Err()
+		})
+	})
+	for show(w.App); ; {
+		done, err := w.judge(ctx, &requested)
+		if done || err != nil && model.CodeOf(err) != model.Unavailable && ctx.Err() == nil {
+			return err
+		}
+		var next *client.App
+		select {
+		case next = <-events:
+		case <-time.After(kit.AppPollInterval):
+			next, err = w.API.App(ctx, id)
+			w.gone = model.CodeOf(err) == model.NotFound
+		case <-ctx.Done():
+			return w.late(ctx.Err(), timeout)
+		}
+		if next != nil && next.Revision > w.App.Revision {
+			w.App = next
+			show(next)
+		}
+	}
+}
+
+func (w *Wait) late(err error, timeout time.Duration) error {
+	if !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	return &exit.WaitError{Text: fmt.Sprintf(
+		"%s is still %s after %s: %s; the operation continues, see muster app show %s",
+		w.App.Name, w.App.Status, output.FormatDuration(timeout), w.App.StatusReason, output.AppPath(w.App))}
+}
+
+// judge reports whether the wait is decided, with a *WaitError if it has missed its goal.
+func (w *Wait) judge(ctx context.Context, requested *client.App) (done bool, err error) {
+	o := w.App
+	switch {
+	case w.gone && requested.Desired == model.WantTerminated:
+		return true, nil
+	case w.gone:
+		return true, &exit.WaitError{Text: o.Name + " was removed meanwhile"}
+	case o.Desired != requested.Desired:
+		return true, &exit.WaitError{Text: fmt.Sprintf("%s is %s because of a later request", o.Name, o.Status)}
+	case w.release != nil && (o.TargetRelease != w.release.Number || o.Status == model.AppRunning):
+		return w.judgeRelease(ctx)
+	case o.Status == model.AppDegraded && o.WaitingReplicas > 0 && !waitsForRoom(o):
+		return true, &exit.WaitError{Text: o.Name + " is DEGRADED: " + o.StatusReason}
+	case o.Status == model.AppDegraded && o.WaitingReplicas > 0:
+		return true, &exit.WaitError{
+			Text: fmt.Sprintf("%s is DEGRADED: %s; add room, or scale it down", o.Name, o.StatusReason),
+		}
+	case o.Status == model.AppPaused && requested.Paused && !w.pauses:
+		return true, &exit.WaitError{
+			Text: fmt.Sprintf("%s: see muster app resume %s", o.StatusReason, output.AppPath(o)),
+		}
+	case o.Status == model.AppFailed:
+		return true, &exit.WaitError{Text: o.Name + " is FAILED: " + o.StatusReason}
+	}
+	paused := o.Status == model.AppPaused && w.pauses
+	return o.Status == model.AppRunning || o.Status == model.AppStopped || paused, nil
+}
+
+// judgeRelease decides a wait for a release that runs, or that is no longer the target.
+func (w *Wait) judgeRelease(ctx context.Context) (done bool, err error) {
+	releases, err := w.API.AppReleases(ctx, w.App.ID)
+	if err != nil {
+		return false, err
+	}
+	i := slices.IndexFunc(releases, func(r *client.Release) bool { return r.Number == w.release.Number })
+	if i >= 0 {
+		w.release = releases[i]
+	}
+	name := fmt.Sprintf("release %d of %s", w.release.Number, w.App.Name)
+	switch r := w.release; {
+	case r.Status == model.ReleaseCurrent, r.Status == model.ReleaseReplaced:
+		return true, nil
+	case r.Status == model.ReleaseRollingOut: // the app has no replicas, or is older than this answer
+		return w.App.Replicas == 0, nil
+	case r.Status == model.ReleaseFailed && w.App.Status == model.AppDeploying && w.App.LatestRelease == r.Number:
+		return false, nil // the app is returning to the release before
+	case r.Status != model.ReleaseFailed:
+		return true, &exit.WaitError{Text: fmt.Sprintf("%s was superseded: %s; see muster app history %s",
+			name, r.StatusReason, output.AppPath(w.App))}
+	case w.App.CurrentRelease == 0:
+		return true, &exit.WaitError{
+			Text: fmt.Sprintf("%s has failed: %s; correct it and deploy again", name, r.StatusReason),
+		}
+	default:
+		return true, &exit.WaitError{Text: fmt.Sprintf("%s has failed: %s; the app is %s on release %d",
+			name, r.StatusReason, w.App.Status, w.App.CurrentRelease)}
+	}
+}

@@ -1,0 +1,158 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/node"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
+)
+
+const clusterHealthLong = `Show the health of the cluster: why it is DEGRADED, the number of nodes and instances in
+each status, conditions that need attention, and the state of the brake. The brake stops
+pruning while so many nodes are silent that the cause is probably the network or the
+server.
+
+The exit code is 0 when the cluster is HEALTHY and 8 when it is DEGRADED.`
+
+// Command returns `muster cluster`.
+func Command(cli *kit.CLI) *cobra.Command {
+	return kit.NewGroup("cluster", "Health of the cluster", clusterHealthCommand(cli))
+}
+
+func clusterHealthCommand(cli *kit.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use:   "health",
+		Short: "Show the health of the cluster",
+		Long:  clusterHealthLong,
+		Args:  kit.ExactArgs(0, "no arguments"),
+		RunE:  func(c *cobra.Command, _ []string) error { return showHealth(c.Context(), cli) },
+	}
+}
+
+func showHealth(ctx context.Context, cli *kit.CLI) error {
+	c, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	h, err := c.ClusterHealth(ctx)
+	if err != nil {
+		return err
+	}
+	last, err := c.LastBackup(ctx)
+	if err != nil {
+		last = nil // older servers don't report backups
+	}
+	servers, _ := c.Servers(ctx) // older servers list none
+	known := &clusterHealth{h, last, servers}
+	if err := cli.PrintResult(known, func(w io.Writer) { printHealth(cli, w, known) }); err != nil {
+		return err
+	}
+	if h.Status != model.ClusterHealthy {
+		return exit.Status(exit.Degraded)
+	}
+	return nil
+}
+
+// showHealth is the output of muster cluster health.
+type clusterHealth struct {
+	*client.ClusterHealth
+	LastBackup *model.Backup   `json:"lastBackup"`
+	Servers    []*model.Server `json:"servers,omitempty"`
+}
+
+// serversText names the servers with their states, or returns "" for a single one.
+func serversText(all []*model.Server) string {
+	var parts []string
+	for _, s := range all {
+		if parts = append(parts, s.Name+" "+string(s.Status)); s.Role == model.ServerLeader {
+			parts[len(parts)-1] += " (leader)"
+		}
+	}
+	if len(parts) < 2 {
+		return ""
+	}
+	return strings.Join(parts, ", ")
+}
+
+// backupText returns the age of the last backup.
+func backupText(now time.Time, b *model.Backup) string {
+	if b == nil {
+		return "none: see muster backup create"
+	}
+	return phrase.Ago(now, b.At) + " ago, at revision " + strconv.FormatInt(b.Revision, 10) + ", by " + b.Target
+}
+
+func printHealth(cli *kit.CLI, w io.Writer, h *clusterHealth) {
+	now := time.Now()
+	shown := []string{"status", string(h.Status)}
+	for _, r := range h.DegradedBecause {
+		shown = append(shown, "because", degradedText(r))
+	}
+	if text := serversText(h.Servers); text != "" {
+		shown = append(shown, "servers", text)
+	}
+	shown = append(
+		shown,
+		"nodes", tally(h.Nodes), "instances", tally(h.Instances),
+		"brake", brakeText(now, &h.Brake), "revision", strconv.FormatInt(h.Revision, 10),
+		"last backup", backupText(now, h.LastBackup),
+	)
+	output.PrintFields(w, cli.Painter(), shown...)
+	if len(h.Conditions) > 0 {
+		_, _ = fmt.Fprintln(w)
+		t := &output.Table{Paint: cli.Painter()}
+		t.AddRow("CONDITION", "SINCE", "ENDS", "REASON")
+		for _, c := range h.Conditions {
+			t.AddRow(string(c.Name), output.FormatSince(now, &c.Since), output.FormatUntil(now, c.Until), c.Reason)
+		}
+		t.Print(w)
+	}
+	node.PrintConditions(cli, w, h.NodeConditions)
+}
+
+// degradedText returns a reason with the command that explains its first object.
+func degradedText(r model.DegradedReason) string {
+	if len(r.Objects) == 0 {
+		return r.Message
+	}
+	return r.Message + "; see muster why " + r.Objects[0]
+}
+
+// tally lists the number of objects in each status.
+func tally(counts []client.StatusCount) string {
+	if len(counts) == 0 {
+		return "none"
+	}
+	parts := make([]string, len(counts))
+	for k, c := range counts {
+		parts[k] = fmt.Sprintf("%d %s", c.Count, c.Status)
+	}
+	return strings.Join(parts, ", ")
+}
+
+// brakeText describes the brake in one line. While it holds, the reason is printed with the conditions.
+func brakeText(now time.Time, b *client.Brake) string {
+	text := string(b.State)
+	if b.State != model.Holds {
+		return text + ": " + b.Reason
+	}
+	if b.Since != nil {
+		text += ", since " + output.FormatSince(now, b.Since)
+	}
+	if b.ReleasesAt != nil {
+		text += ", releases itself " + output.FormatUntil(now, b.ReleasesAt)
+	}
+	return text
+}

@@ -1,0 +1,230 @@
+package discovery
+
+import (
+	"context"
+	"io"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
+)
+
+// RegistrationCommand returns `muster registration`.
+func RegistrationCommand(cli *kit.CLI) *cobra.Command {
+	c := kit.NewGroup("registration", "The discovery feed: addresses of healthy services",
+		registrationQueryCommand(cli), registrationWatchCommand(cli),
+		registrationAddCommand(cli), registrationRemoveCommand(cli),
+		registrationPrometheusCommand(cli))
+	cli.SetCompletionIn(c, "--filter", newFilterFlags().CompleteTerms)
+	return c
+}
+
+func newFilterFlags() *kit.FilterFlags[model.RegistrationFilter] {
+	type filter = model.RegistrationFilter
+	return &kit.FilterFlags[filter]{Criteria: []kit.Criterion[filter]{
+		{Key: "cluster", Flag: "only entries of the cluster `NAME`", Add: func(f *filter, v string) { f.Cluster = v }},
+		{Key: "protocol", Flag: "only entries with this `PROTOCOL`", Add: func(f *filter, v string) { f.Protocol = v }},
+		{Key: "service", Flag: "only entries of the service `NAME`", Add: func(f *filter, v string) { f.Service = v }},
+		{Key: "address", Flag: "only entries with this `ADDRESS`", Add: func(f *filter, v string) { f.Address = v }},
+	}}
+}
+
+const registrationQueryLong = `List entries of the discovery feed, sorted by address. This includes entries of other
+clusters that use the same feed. A filter value of * matches anything.
+
+If the server cannot reach the feed, entries from other publishers may be outdated. The
+command then prints when they were last updated.`
+
+const registrationQueryExamples = `  muster registration query --cluster prod --service web
+  muster registration query --filter protocol=http,address=10.0.0.5 -o json
+  muster registration query --service db --preferred`
+
+func registrationQueryCommand(cli *kit.CLI) *cobra.Command {
+	which, preferred := newFilterFlags(), false
+	c := &cobra.Command{
+		Use: "query", Short: "List entries", Long: registrationQueryLong, Example: registrationQueryExamples,
+		Args: kit.ExactArgs(0, "no arguments"),
+		RunE: func(c *cobra.Command, _ []string) error {
+			filter, err := which.BuildFilter()
+			if err != nil {
+				return err
+			}
+			return queryRegistrations(c.Context(), cli, *filter, preferred)
+		},
+	}
+	which.Declare(c.Flags())
+	c.Flags().BoolVar(&preferred, "preferred", false,
+		"only entries of the best priority level that has healthy entries")
+	return c
+}
+
+func queryRegistrations(ctx context.Context, cli *kit.CLI, f model.RegistrationFilter, preferred bool) error {
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	found, err := api.Registrations(ctx, f, preferred)
+	if err != nil {
+		return err
+	}
+	if !found.Complete {
+		cli.Notify("incomplete: the server cannot reach the feed; entries from other publishers are as of %s, %s ago",
+			found.AsOf.Format(time.RFC3339), phrase.Ago(time.Now(), found.AsOf))
+	}
+	return cli.PrintResult(found, func(w io.Writer) { printEntries(cli, w, found.Entries...) })
+}
+
+func printEntries(cli *kit.CLI, w io.Writer, entries ...*client.Entry) {
+	t := &output.Table{Paint: cli.Painter(), Whole: []int{3}}
+	t.AddRow("CLUSTER", "PROTOCOL", "SERVICE", "ADDRESS", "PRIORITY", "STATUS", "TTL", "FROM", "AGE", "ANNOTATIONS")
+	for _, e := range entries {
+		t.AddRow(e.Cluster, e.Protocol, e.Service, reachedAt(e), strconv.Itoa(e.Priority),
+			string(e.Status), phrase.ShortDuration(e.Ttl), publisherOf(e),
+			phrase.Ago(time.Now(), e.RegisteredAt), annotationsOf(e))
+	}
+	t.Print(w)
+}
+
+// reachedAt returns the address of an entry, with its port if it has one.
+func reachedAt(e *client.Entry) string {
+	if e.Port == nil {
+		return e.Address
+	}
+	return net.JoinHostPort(e.Address, strconv.Itoa(*e.Port))
+}
+
+// publisherOf returns the origin of an entry: services of this cluster, or another cluster.
+func publisherOf(e *client.Entry) string {
+	switch {
+	case !e.Own && e.Origin != "":
+		return "cluster " + e.Origin
+	case !e.Own:
+		return "elsewhere"
+	}
+	return output.JoinWords(e.Owners, "and")
+}
+
+func annotationsOf(e *client.Entry) string {
+	if e.Annotations == nil {
+		return ""
+	}
+	return output.FormatPairs(*e.Annotations)
+}
+
+// entryFlags identify an entry.
+type entryFlags struct {
+	model.DeregisterInput
+	port int
+}
+
+func (e *entryFlags) declare(f *pflag.FlagSet) {
+	f.IntVar(&e.port, "port", 0, "`PORT` of the entry, if it has one")
+}
+
+func (e *entryFlags) read(f *pflag.FlagSet, args []string) {
+	e.Cluster, e.Protocol, e.Service, e.Address = args[0], args[1], args[2], args[3]
+	if f.Changed("port") {
+		e.Port = &e.port
+	}
+}
+
+const entryArguments = "a cluster, a protocol, a service and an IP address"
+
+const registrationAddLong = `Add an entry to the discovery feed, or change an existing one. It stays until it is
+removed.
+
+--ttl is the time that readers of the feed keep the entry after muster last refreshed
+it: never, or a number with the units s, m, h, d, w, M (30 days) and y (365 days), such
+as 1d12h.`
+
+func registrationAddCommand(cli *kit.CLI) *cobra.Command {
+	var entry entryFlags
+	var in model.RegisterInput
+	var ttl string
+	var annotations []string
+	c := &cobra.Command{
+		Use: "add CLUSTER PROTOCOL NAME ADDRESS", Short: "Add or change an entry", Long: registrationAddLong,
+		Example: "  muster registration add prod tcp db 10.0.0.6 --port 5432 --ttl 5m --annotation role=primary",
+		Args:    kit.ExactArgs(4, entryArguments),
+		RunE: func(c *cobra.Command, args []string) error {
+			entry.read(c.Flags(), args)
+			in.Cluster, in.Protocol, in.Service = entry.Cluster, entry.Protocol, entry.Service
+			in.Address, in.Port = entry.Address, entry.Port
+			if ttl != "" {
+				span, err := model.ParseRegistrationTTL("--ttl", ttl)
+				if err != nil {
+					return err
+				}
+				in.TTL = &span
+			}
+			var err error
+			if in.Annotations, err = readAnnotations(annotations); err != nil {
+				return err
+			}
+			return onEntry(c.Context(), cli,
+				func(ctx context.Context, api *client.Client) (*client.Entry, error) { return api.Register(ctx, in) })
+		},
+	}
+	f := c.Flags()
+	entry.declare(f)
+	in.Priority = f.Int("priority", model.DefaultPriority, "priority from 1 to 255; readers prefer lower values")
+	f.StringVar(&ttl, "ttl", "",
+		"`SPAN` after which readers drop the entry, or never; if unset, the maximum of the feed")
+	f.StringArrayVar(&annotations, "annotation", nil, "annotation `KEY=VALUE`; may be repeated")
+	return c
+}
+
+// readAnnotations parses KEY=VALUE texts. Values may contain commas and quotes.
+func readAnnotations(texts []string) (model.Map, error) {
+	m := model.Map{}
+	for _, text := range texts {
+		key, value, ok := strings.Cut(text, "=")
+		if _, twice := m[key]; !ok || twice {
+			return nil, exit.UsageError("--annotation %s: write KEY=VALUE, each key once", output.Quote(text))
+		}
+		m[key] = value
+	}
+	return m, nil
+}
+
+func registrationRemoveCommand(cli *kit.CLI) *cobra.Command {
+	var entry entryFlags
+	c := &cobra.Command{
+		Use: "remove CLUSTER PROTOCOL NAME ADDRESS", Short: "Remove an entry that was added manually",
+		Long: "Remove an entry that was added manually. If a service publishes the same entry, it " +
+			"stays as long as the service is stable.",
+		Example: "  muster registration remove prod tcp db 10.0.0.6 --port 5432",
+		Args:    kit.ExactArgs(4, entryArguments),
+		RunE: func(c *cobra.Command, args []string) error {
+			entry.read(c.Flags(), args)
+			return onEntry(c.Context(), cli, func(ctx context.Context, api *client.Client) (*client.Entry, error) {
+				return api.Deregister(ctx, entry.DeregisterInput)
+			})
+		},
+	}
+	entry.declare(c.Flags())
+	return c
+}
+
+// onEntry makes one call and prints the returned entry.
+func onEntry(ctx context.Context, cli *kit.CLI, do func(context.Context, *client.Client) (*client.Entry, error)) error {
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	e, err := do(ctx, api)
+	if err != nil {
+		return err
+	}
+	return cli.PrintResult(e, func(w io.Writer) { printEntries(cli, w, e) })
+}

@@ -1,0 +1,113 @@
+package discovery
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
+)
+
+const registrationWatchLong = `Follow the discovery feed. First, a REGISTER is printed for each existing entry. Then
+each new or changed entry is printed as REGISTER, and each removed one as REMOVE, with
+the reason and the last content. Refreshes of unchanged entries are not printed.
+
+After a lost connection, the watch resumes without missing or repeating an event. On
+exit, it prints a cursor; --since CURSOR continues there. With -o json each event is one
+line of JSON; with -o yaml, one document.`
+
+func registrationWatchCommand(cli *kit.CLI) *cobra.Command {
+	which := newFilterFlags()
+	var o client.WatchOptions
+	c := &cobra.Command{
+		Use:     "watch",
+		Short:   "Follow new, changed and removed entries",
+		Long:    registrationWatchLong,
+		Args:    kit.ExactArgs(0, "no arguments"),
+		Example: "  muster registration watch --service web\n  muster registration watch --from-now -o json",
+		RunE: func(c *cobra.Command, _ []string) error {
+			filter, err := which.BuildFilter()
+			if err != nil {
+				return err
+			}
+			return watchRegistrations(c.Context(), cli, filter, o)
+		},
+	}
+	which.Declare(c.Flags())
+	c.Flags().StringVar(&o.Since, "since", "", "continue after this `CURSOR`")
+	c.Flags().BoolVar(&o.FromNow, "from-now", false, "print only changes, not the existing entries")
+	return c
+}
+
+// watchRegistrations prints events until ctx ends, then the cursor.
+func watchRegistrations(
+	ctx context.Context, cli *kit.CLI, filter *model.RegistrationFilter, o client.WatchOptions,
+) error {
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	printEvent := func(e client.Event) error { return printFeedEvent(cli, e) }
+	return cli.PrintEvents(ctx, o, printEvent, func(o client.WatchOptions, each func(client.Event) error) error {
+		return api.WatchRegistrations(ctx, filter, o, each)
+	})
+}
+
+// feedEvent is an event of the feed with its action.
+type feedEvent struct {
+	Action string `json:"action,omitempty"` // REGISTER or REMOVE; empty for events without an entry
+	client.Event
+}
+
+func actionOf(e client.Event) string {
+	switch {
+	case e.Registration == nil:
+		return ""
+	case e.Left:
+		return "REMOVE"
+	}
+	return "REGISTER"
+}
+
+func printFeedEvent(cli *kit.CLI, e client.Event) error {
+	told := feedEvent{Action: actionOf(e), Event: e}
+	switch {
+	case cli.Format == output.AsJSON:
+		encoder := json.NewEncoder(cli.Std.Out)
+		encoder.SetEscapeHTML(false)
+		return encoder.Encode(told)
+	case cli.Format == output.AsYAML:
+		if _, err := fmt.Fprintln(cli.Std.Out, "---"); err != nil {
+			return err
+		}
+		return output.WriteYAML(cli.Std.Out, told)
+	case told.Action == "":
+		return cli.PrintEventLine(e) // prints messages on standard error
+	}
+	r := e.Registration
+	reason := e.Reason
+	if reason == string(model.EntryRegistered) { // the action already says this
+		reason = ""
+	}
+	line := fmt.Sprintf("%s  %-8s  %-20s  %-21s  priority %s", output.FormatTime(e.At), told.Action,
+		r.Cluster+"/"+r.Protocol+"/"+r.Service, reachedAt(r), strconv.Itoa(r.Priority))
+	for _, more := range []struct{ name, value string }{
+		{"ttl ", phrase.ShortDuration(r.Ttl)}, {"from ", publisherOf(r)}, {"", annotationsOf(r)}, {"because: ", reason},
+	} {
+		if more.value != "" {
+			line += "  " + more.name + more.value
+		}
+	}
+	if r.Stale && !e.Left {
+		line += "  " + cli.Painter()(string(model.EntryStale))
+	}
+	_, err := fmt.Fprintln(cli.Std.Out, output.OneLine(line))
+	return err
+}

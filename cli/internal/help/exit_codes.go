@@ -1,0 +1,38 @@
+package help
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+const exitCodesText = `muster's exit codes, for scripts:
+
+    0  success
+    1  other failure
+    2  invalid command line, setting or input
+    3  the node, instance, service or other object does not exist
+    4  conflict with the current state, or the object exists already
+    5  no node has enough free resources
+    6  the server cannot be reached or is temporarily unavailable: try again
+    7  --wait: another status was reached, or the time ran out
+    8  muster cluster health: the cluster is DEGRADED; muster doctor: a check is FAIL
+    9  muster render: the guard kept the old file
+   10  muster render: the check of the new text failed
+   11  muster render: the reload failed; the old file was restored
+  130  interrupted, for example by Ctrl-C
+
+muster exec ends with the exit code of the command, or with 128 plus the signal number
+if a signal ended it. Otherwise:
+
+  125  muster failed: for example, the instance does not exist or the connection was lost
+  126  the command could not be run
+  127  the command was not found
+
+Errors are one line on standard error: muster: PROBLEM; NEXT STEP.
+`
+
+// ExitCodesTopic is the help topic `muster help exit-codes`.
+func ExitCodesTopic() *cobra.Command {
+	return &cobra.Command{Use: "exit-codes", Short: "Meaning of the exit codes", Long: strings.TrimSpace(exitCodesText)}
+}

@@ -1,0 +1,140 @@
+package image
+
+import (
+	"archive/tar"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/muster-cloud/muster/archive"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+// layerFile matches the paths at which OCI layouts and docker save have layers.
+var layerFile = regexp.MustCompile(`^(blobs/sha256/[0-9a-f]{64}|[0-9a-f]{64}(\.tar|\.tar\.gz|/layer\.tar))$`)
+
+// minLayerFile is the size below which a layer is sent without asking whether the server has it.
+const minLayerFile = 64 << 10
+
+// storedFiles returns the paths of the layers that the server has, in an OCI layout or an uncompressed result of docker
+// save. For anything else, and after an error, it returns none: then the import sends and judges everything.
+func storedFiles(ctx context.Context, api *client.Client, from string) map[string]bool {
+	layers := map[string]string{} // digests by path
+	add := func(name string, size int64, content io.Reader) {
+		if size < minLayerFile || !layerFile.MatchString(name) || len(layers) == model.MaxReported {
+			return
+		}
+		if made, err := archive.CheckLayer(ctx, content, archive.Limits{Size: size}); err == nil {
+			layers[name] = made.Digest
+		}
+	}
+	if !walkLayout(from, add) || len(layers) == 0 {
+		return nil
+	}
+	var digests []string
+	for _, digest := range layers {
+		digests = append(digests, digest)
+	}
+	stored, _ := api.StoredLayers(ctx, digests)
+	files := map[string]bool{}
+	for name, digest := range layers {
+		if slices.Contains(stored, digest) {
+			files[name] = true
+		}
+	}
+	return files
+}
+
+// walkLayout calls visit for the files of a directory or tar file that may be layers, and reports whether it is a
+// layout.
+func walkLayout(from string, visit func(name string, size int64, content io.Reader)) (layout bool) {
+	if _, err := os.Stat(filepath.Join(from, "oci-layout")); err == nil {
+		blobs, _ := os.ReadDir(filepath.Join(from, "blobs", "sha256"))
+		for _, blob := range blobs {
+			name := "blobs/sha256/" + blob.Name()
+			if f, size := openRegular(filepath.Join(from, name)); f != nil {
+				visit(name, size, f)
+				_ = f.Close()
+			}
+		}
+		return true
+	}
+	f, _ := openRegular(from)
+	if f == nil {
+		return false
+	}
+	defer f.Close()
+	for entries := tar.NewReader(f); ; {
+		h, err := entries.Next()
+		if err != nil {
+			return layout && errors.Is(err, io.EOF)
+		}
+		name := path.Clean(h.Name)
+		if h.Typeflag == tar.TypeLink { // the server would refuse a link to a file that is left out
+			return false
+		}
+		layout = layout || name == "oci-layout" || name == "manifest.json"
+		visit(name, h.Size, entries)
+	}
+}
+
+// openRegular returns nil for anything but a regular file: a pipe can be read only once.
+func openRegular(name string) (*os.File, int64) {
+	info, err := os.Stat(name)
+	if err != nil || !info.Mode().IsRegular() {
+		return nil, 0
+	}
+	f, _ := os.Open(name)
+	return f, info.Size()
+}
+
+// withoutLayers streams a tar file or a packed directory without some of its files. It takes over from.
+func withoutLayers(from io.ReadCloser, files map[string]bool) (io.ReadCloser, error) {
+	var plain io.Reader = from
+	finish := func() {}
+	if _, zipped := from.(*packed); zipped {
+		unzipped, err := zstd.NewReader(from, zstd.WithDecoderConcurrency(1))
+		if err != nil {
+			return nil, errors.Join(err, from.Close())
+		}
+		plain, finish = unzipped, unzipped.Close
+	}
+	read, write := io.Pipe()
+	p := &packed{PipeReader: read}
+	p.packing.Go(func() error {
+		defer from.Close()
+		defer finish()
+		return write.CloseWithError(copyWithout(tar.NewWriter(write), tar.NewReader(plain), files))
+	})
+	return p, nil
+}
+
+func copyWithout(to *tar.Writer, from *tar.Reader, files map[string]bool) error {
+	for {
+		h, err := from.Next()
+		if errors.Is(err, io.EOF) {
+			return to.Close()
+		}
+		if err != nil {
+			return err
+		}
+		if files[path.Clean(h.Name)] {
+			continue
+		}
+		h.Format = tar.FormatPAX
+		if err := to.WriteHeader(h); err != nil {
+			return err
+		}
+		if _, err := io.Copy(to, from); err != nil {
+			return err
+		}
+	}
+}

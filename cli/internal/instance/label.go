@@ -1,0 +1,64 @@
+package instance
+
+import (
+	"context"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+func instanceLabelCommand(cli *kit.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use:         "label INSTANCE KEY=VALUE|KEY-...",
+		Short:       "Set and remove labels of an instance",
+		Args:        kit.MinimumArgs(2, "an instance and at least one label"),
+		Long:        "Set and remove labels of an instance. " + kit.LabelHelp,
+		Annotations: kit.Ignores("no-color"),
+		RunE: func(c *cobra.Command, args []string) error {
+			in, err := kit.ParseLabelChanges(args)
+			if err != nil {
+				return err
+			}
+			return withInstance(c.Context(), cli, func(w io.Writer, i *client.Instance) {
+				kit.PrintLabels(w, string(i.ID), i.Labels)
+			}, func(ctx context.Context, api *client.Client) (*client.Instance, error) {
+				return api.LabelInstance(ctx, in)
+			})
+		},
+	}
+}
+
+func instanceAdoptCommand(cli *kit.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use:   "adopt INSTANCE",
+		Short: "Manage an instance that is UNKNOWN (to remove it, use terminate)",
+		Args:  kit.ExactArgs(1, kit.InstanceArgument),
+		RunE: func(c *cobra.Command, args []string) error {
+			return withInstance(c.Context(), cli, func(w io.Writer, i *client.Instance) {
+				printInstances(cli, w, []*client.Instance{i})
+			}, func(ctx context.Context, api *client.Client) (*client.Instance, error) {
+				return api.AdoptInstance(ctx, model.InstanceID(args[0]))
+			})
+		},
+	}
+}
+
+// withInstance makes one call and prints the returned instance.
+func withInstance(
+	ctx context.Context, cli *kit.CLI, print func(io.Writer, *client.Instance),
+	call func(context.Context, *client.Client) (*client.Instance, error),
+) error {
+	c, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	i, err := call(ctx, c)
+	if err != nil {
+		return err
+	}
+	return cli.PrintResult(i, func(w io.Writer) { print(w, i) })
+}

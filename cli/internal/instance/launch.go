@@ -1,0 +1,127 @@
+package instance
+
+import (
+	"cmp"
+	"crypto/rand"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/image"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/spec"
+	"github.com/muster-cloud/muster/cli/internal/volume"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+const launchLong = `Launch an instance on a node with enough free resources. Its size is a --type, or --cpus
+and --memory. With a type, these two replace its limits.
+
+The server pulls an --image that it lacks. The instance runs the entrypoint and command of
+such an image; a command after -- replaces the image's command.
+
+--file reads the settings from YAML, with the field names of LaunchInstanceInput in the
+GraphQL schema, and with cpus, memory and disk as the flags take them. Flags override the
+file; volumes, labels and variables are added to those in the file.`
+
+const launchExamples = `  muster instance launch --type NANO --wait
+  muster instance launch --type SMALL --image nginx --wait
+  muster instance launch --type SMALL --name web --env MODE=test --wait -- httpd -f -p 8080
+  muster instance launch --type SMALL --volume data:/var/lib/app --volume /srv/shared:/shared:ro
+  muster instance launch --type LARGE --selector zone=a --queue --queue-timeout 10m
+  muster instance launch --cpus 1.5 --memory 3G --disk 10G --label team=shop
+  muster instance launch -f worker.yaml --wait`
+
+type launchFlags struct {
+	instance              spec.InstanceFlags
+	name, file, requestID string
+	env                   spec.Environment
+	queueTimeout          time.Duration
+	wait                  kit.WaitFlags
+	origin                spec.InputOrigin
+}
+
+func launchCommand(cli *kit.CLI) *cobra.Command {
+	var l launchFlags
+	c := &cobra.Command{
+		Use:     "launch [-- COMMAND...]",
+		Short:   "Launch an instance on a node with enough free resources",
+		Long:    launchLong,
+		Example: launchExamples,
+		RunE: func(c *cobra.Command, args []string) error {
+			if at := c.ArgsLenAtDash(); at > 0 || (at < 0 && len(args) > 0) {
+				return exit.UsageError("unexpected argument %s; put the command after --", output.Quote(args[0]))
+			}
+			input, err := l.input(cli, c.Flags(), args)
+			if err != nil {
+				return err
+			}
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			instance, err := image.CallAfterPull(c.Context(), cli, api, input.Image, func() (*client.Instance, error) {
+				return api.LaunchInstance(c.Context(), input)
+			})
+			if err != nil {
+				return l.origin.ExplainError(err)
+			}
+			volume.PrintInstanceWarnings(c.Context(), cli, api, instance.ID, input.Volumes)
+			return finishInstance(c.Context(), cli, api, instance, newWait(l.wait, Running))
+		},
+	}
+	f := c.Flags()
+	l.instance.Declare(f)
+	f.StringVar(&l.name, "name", "", "`NAME` of the instance; if unset, its id")
+	f.StringVar(&l.instance.Image, "image", model.DefaultImage,
+		"`IMAGE` to run: a name, or a reference such as nginx:1.27")
+	l.env.Declare(f, "")
+	f.StringVarP(&l.file, "file", "f", "", "`FILE` with the whole description, as YAML; -: standard input")
+	f.DurationVar(&l.queueTimeout, "queue-timeout", 0, "with --queue: maximum time to wait for a node")
+	f.StringVar(&l.requestID, "request-id", "",
+		"idempotency `KEY`: a repeated request with the same key returns the same instance; if unset, random")
+	l.wait.Declare(f)
+	return c
+}
+
+// input merges the file and the flags into the input of the API. It always sets a request id, so that the client can
+// safely retry.
+func (l *launchFlags) input(
+	cli *kit.CLI, f *pflag.FlagSet, command []string,
+) (in model.LaunchInstanceInput, err error) {
+	l.origin = spec.InputOrigin{Flags: f, Command: len(command) > 0}
+	if l.file != "" {
+		if in, l.origin.File, err = spec.ReadLaunchFile(cli.Std.In, l.file); err != nil {
+			return in, err
+		}
+	}
+	if err := l.instance.ApplyTo(f, &in); err != nil {
+		return in, err
+	}
+	if err := spec.RequireSize(&in); err != nil {
+		return in, err
+	}
+	env, err := l.env.Load(cli.Std)
+	if err != nil {
+		return in, err
+	}
+	in.Entrypoint = l.instance.EntrypointOr(f, in.Entrypoint)
+	in.Name, in.Env = cmp.Or(l.name, in.Name), spec.MergeMaps(in.Env, env)
+	if l.file == "" || f.Changed("image") || !l.origin.File.Has("image") {
+		in.Image = l.instance.Image
+	}
+	if l.file == "" || len(command) > 0 {
+		in.Command = command
+	}
+	if l.queueTimeout != 0 {
+		in.QueueTimeout = &l.queueTimeout
+	} else if f.Changed("queue-timeout") || f.Changed("queue") && !in.Queue {
+		in.QueueTimeout = nil
+	}
+	in.RequestID = cmp.Or(l.requestID, in.RequestID, rand.Text())
+	return in, l.origin.ExplainError(in.Validate())
+}

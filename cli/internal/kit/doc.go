@@ -1,0 +1,4 @@
+// Package kit has what the commands of all areas share. [CLI] holds the streams and the shared flags of one run, finds
+// the server and its access key, and prints results. Beside it are the parts from which commands are built: settings,
+// filters, lists, waits and completion. It contains no command.
+package kit

@@ -1,0 +1,124 @@
+package kit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+const beginsAgain = "the server no longer has the changes since then, as after a restore; the watch begins again"
+
+// PrintEvents prints the events of a watch until ctx ends, then the cursor. The watch begins again if the server loses
+// its history, as after a restore. Only a cursor from --since that the server refuses at once is an error.
+func (cli *CLI) PrintEvents(ctx context.Context, o client.WatchOptions, printEvent func(client.Event) error,
+	watch func(o client.WatchOptions, each func(client.Event) error) error,
+) error {
+	cli.ReportConnection(&o)
+	for {
+		last, began := o.Since, false
+		err := watch(o, func(e client.Event) error {
+			began = true
+			if e.Cursor != "" {
+				last = e.Cursor
+			}
+			return printEvent(e)
+		})
+		if began && model.CodeOf(err) == model.Compacted {
+			cli.Notify(beginsAgain)
+			if cli.Format != output.AsTable {
+				if err := printEvent(client.Event{Type: client.EventRestart}); err != nil {
+					return err
+				}
+			}
+			o.Since = ""
+			continue
+		}
+		if last != "" && ctx.Err() != nil {
+			cli.Notify("stopped; to continue from here, use --since %s", last)
+		}
+		if errors.Is(err, context.Canceled) {
+			return nil
+		}
+		return err
+	}
+}
+
+// ReportConnection prints a message when the connection of a watch is lost, and when it is restored.
+func (cli *CLI) ReportConnection(o *client.WatchOptions) {
+	lost := false
+	o.OnDisconnect = func(err error, pause time.Duration) {
+		if model.CodeOf(err) == model.Compacted {
+			cli.Notify(beginsAgain)
+			return
+		}
+		if !lost {
+			cli.Notify("connection lost (%s); reconnecting", output.OneLine(err.Error()))
+		}
+		lost = true
+	}
+	o.OnConnect = func() {
+		if lost {
+			cli.Notify("reconnected")
+		}
+		lost = false
+	}
+}
+
+// PrintEvent prints an event in the format of -o.
+func (cli *CLI) PrintEvent(e client.Event) error {
+	if cli.Format != output.AsTable {
+		return cli.PrintRecord(e)
+	}
+	return cli.PrintEventLine(e)
+}
+
+// PrintEventLine prints an event as one line. Events that only advance the cursor are left out.
+func (cli *CLI) PrintEventLine(e client.Event) error {
+	if e.Type == model.EventProgress {
+		return nil
+	}
+	if e.Type == model.EventSynced {
+		cli.Notify("up to date at revision %d; following", e.Revision)
+		return nil
+	}
+	if e.Type == client.EventRestart {
+		cli.Notify("the connection was lost before the current state was complete; starting again")
+		return nil
+	}
+	color := cli.Painter()
+	status := color(e.Status)
+	if e.PreviousStatus != "" && e.PreviousStatus != e.Status {
+		status = color(e.PreviousStatus) + " -> " + status
+	}
+	if e.Service != nil && !e.Left {
+		status += ", " + color(string(e.Service.ReportedHealth))
+	}
+	if e.Left {
+		status += " (gone)"
+	}
+	line := fmt.Sprintf("%s  %-8s  %-10s  %s", output.FormatTime(e.At), e.Kind, nameOf(e), status)
+	if e.Reason != "" {
+		line += "  " + output.OneLine(e.Reason)
+	}
+	if e.Condition != nil && e.Condition.Until != nil {
+		line += "; until " + output.FormatTime(*e.Condition.Until) + " at the latest"
+	}
+	_, err := fmt.Fprintln(cli.Std.Out, line)
+	return err
+}
+
+// nameOf returns the displayed name of an event's object.
+func nameOf(e client.Event) string {
+	if e.Node != nil {
+		return string(e.Node.ID)
+	}
+	if e.App != nil {
+		return output.AppPath(e.App)
+	}
+	return e.ObjectID
+}

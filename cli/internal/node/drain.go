@@ -1,0 +1,218 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/delay"
+	"github.com/muster-cloud/muster/model"
+)
+
+const drainLong = `Cordon a node, and move the replicas of apps to other nodes: each ends after its
+replacement is healthy and published. Other instances, and replicas that cannot move, run
+until they end, or are stopped at the deadline.`
+
+func nodeDrainCommand(cli *kit.CLI) *cobra.Command {
+	var in model.DrainNodeInput
+	var deadline time.Duration
+	var w kit.WaitFlags
+	var plan bool
+	c := &cobra.Command{
+		Use:   "drain NODE",
+		Short: "Move the replicas of apps away from a node, and wait for its other instances",
+		Long:  drainLong,
+		Args:  kit.ExactArgs(1, "a node's id or uid"),
+		Example: "  muster node drain web-1 --plan\n  muster node drain web-1 --deadline 10m --wait\n" +
+			"  muster node uncordon web-1   # cancels it",
+		RunE: func(c *cobra.Command, args []string) error {
+			if in.ID = args[0]; plan {
+				return planDrain(c.Context(), cli, in.ID, c.Flags().Changed("deadline"))
+			}
+			if c.Flags().Changed("deadline") {
+				in.Deadline = &deadline
+			}
+			return drainNode(c.Context(), cli, in, w)
+		},
+	}
+	c.Flags().DurationVar(&deadline, "deadline", 0,
+		"time that instances get to end by themselves; 0s: stop them now; if unset, there is no limit")
+	c.Flags().StringVar(&in.Reason, "reason", "", "reason to record in the change log")
+	c.Flags().BoolVar(&plan, "plan", false, "print what would move where and what cannot, and change nothing")
+	w.Declare(c.Flags())
+	return c
+}
+
+func drainNode(ctx context.Context, cli *kit.CLI, in model.DrainNodeInput, w kit.WaitFlags) error {
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	n, err := api.DrainNode(ctx, in)
+	if err != nil {
+		return err
+	}
+	moves, _ := api.PlanDrain(ctx, string(n.UID)) // it only adds a warning
+	for _, m := range moves {
+		if m.App != "" && m.Action == model.MoveStay {
+			cli.Notify("%s cannot move: %s", m.Name, output.OneLine(m.Reason))
+		}
+	}
+	if w.Wanted {
+		if n, err = awaitDrained(ctx, cli, api, n, w.Timeout); err != nil {
+			return err
+		}
+	}
+	return cli.PrintResult(n, func(out io.Writer) { printNodes(cli, out, []*client.Node{n}) })
+}
+
+func planDrain(ctx context.Context, cli *kit.CLI, id string, hasDeadline bool) error {
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	moves, err := api.PlanDrain(ctx, id)
+	if err != nil {
+		return err
+	}
+	return cli.PrintResult(moves, func(w io.Writer) {
+		if len(moves) == 0 {
+			_, _ = fmt.Fprintf(w, "no instance runs on %s\n", output.OneLine(id))
+			return
+		}
+		t := &output.Table{Whole: []int{0, 1, 2, 3, 4, 5}}
+		t.AddRow("INSTANCE", "NAME", "APP", "ACTION", "TO", "REASON")
+		for _, m := range moves {
+			t.AddRow(string(m.Instance), m.Name, m.App, string(m.Action), string(m.Node), m.Reason)
+		}
+		t.Print(w)
+		if hasDeadline {
+			_, _ = fmt.Fprintln(w, "whatever stays, or has not moved by the deadline, is stopped then")
+		}
+	})
+}
+
+const nodeRemoveLong = `Remove a node from the cluster; its instances become LOST. If the node is HEALTHY, the
+replicas of apps move to other nodes first, as in a drain, and the command waits for that.`
+
+// removePatience limits the wait of node remove for replicas to move.
+const removePatience = 30 * time.Minute
+
+func nodeRemoveCommand(cli *kit.CLI) *cobra.Command {
+	var force bool
+	c := &cobra.Command{
+		Use: "remove NODE", Short: "Remove a node from the cluster; its instances become LOST", Long: nodeRemoveLong,
+		Args:        kit.ExactArgs(1, "a node's id or uid"),
+		Annotations: kit.Ignores("no-color"),
+		RunE: func(c *cobra.Command, args []string) error {
+			remove := func(ctx context.Context, api *client.Client) (*client.Node, error) {
+				if force {
+					return api.RemoveNode(ctx, args[0])
+				}
+				return retireNode(ctx, cli, api, args[0])
+			}
+			return withNode(c.Context(), cli, printNodeEnd, remove)
+		},
+	}
+	c.Flags().BoolVar(&force, "force", false, "remove it at once, without moving replicas first")
+	return c
+}
+
+// retireNode removes a node after its replicas have moved.
+func retireNode(ctx context.Context, cli *kit.CLI, api *client.Client, id string) (*client.Node, error) {
+	n, err := api.RetireNode(ctx, id)
+	if model.CodeOf(err) == model.Invalid && strings.Contains(err.Error(), "moveReplicas") { // an older server
+		return api.RemoveNode(ctx, id)
+	}
+	if err != nil || n.Status == model.Removed {
+		return n, err
+	}
+	cli.Notify("moving the replicas of %s first; muster node uncordon %[1]s cancels the removal", n.ID)
+	for deadline := time.Now().Add(removePatience); time.Now().Before(deadline); {
+		if !delay.Sleep(ctx, kit.JobPollInterval) {
+			return nil, ctx.Err()
+		}
+		switch now, err := api.Node(ctx, string(n.UID)); {
+		case model.CodeOf(err) == model.NotFound:
+			n.Status, n.StatusReason, n.Drain = model.Removed, "removed after its replicas had moved", nil
+			return n, nil
+		case err != nil && model.CodeOf(err) != model.Unavailable:
+			return nil, err
+		case err == nil && (now.Drain == nil || !now.Drain.Removes):
+			return nil, &exit.WaitError{Text: fmt.Sprintf("the removal of %s was cancelled", n.ID)}
+		}
+	}
+	return nil, &exit.WaitError{Text: fmt.Sprintf(
+		"%s still has replicas after %s; the removal continues, see muster app list",
+		n.ID, output.FormatDuration(removePatience))}
+}
+
+// drainText describes the progress of a drain; empty if there is none.
+func drainText(d *client.Drain) string {
+	switch {
+	case d == nil:
+		return ""
+	case d.Done != nil:
+		return "done at " + output.FormatOptionalTime(d.Done) + "; muster node uncordon ends it"
+	case d.Removes:
+		return "until its replicas have moved; then the node is removed"
+	case d.Deadline == nil:
+		return "until nothing runs, since " + d.Since.Format(time.RFC3339)
+	case d.Stopping:
+		return "stopping what still runs: its deadline was " + output.FormatOptionalTime(d.Deadline)
+	default:
+		return "until nothing runs, at most until " + output.FormatOptionalTime(d.Deadline) + ", since " +
+			d.Since.Format(time.RFC3339)
+	}
+}
+
+// awaitDrained waits until no instance runs on the node, the drain is cancelled or the time is up. It prints each step.
+func awaitDrained(
+	ctx context.Context, cli *kit.CLI, api *client.Client, n *client.Node, timeout time.Duration,
+) (*client.Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	uid, reported := n.UID, false
+	each := func(e client.Event) error {
+		if e.Node == nil || e.Node.UID != uid {
+			return nil
+		}
+		n = e.Node
+		switch {
+		case e.Type == model.EventChange:
+			_, _ = fmt.Fprintf(cli.Std.Err, "%s: %s\n", n.ID, output.OneLine(e.Reason))
+		case n.Drain != nil && n.Drain.Stopping && n.Drain.Done == nil && !reported: // its change was not watched
+			reported = true
+			_, _ = fmt.Fprintf(cli.Std.Err, "%s: the drain's deadline has passed: stopping the remaining instances\n",
+				n.ID)
+		}
+		if e.Left || n.Drain == nil || n.Drain.Done != nil {
+			return kit.ErrDecided
+		}
+		return nil
+	}
+	err := api.WatchNodes(ctx, nil, client.WatchOptions{}, each)
+	err = kit.PollNode(api, uid).ContinueWait(ctx, err, each)
+	switch {
+	case errors.Is(err, kit.ErrDecided) && n.Drain != nil && n.Drain.Done != nil:
+		return n, nil
+	case errors.Is(err, kit.ErrDecided):
+		return n, &exit.WaitError{
+			Text: fmt.Sprintf("the drain of %s was cancelled; to continue, drain the node again", n.ID),
+		}
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return n, &exit.WaitError{Text: fmt.Sprintf(
+			"%s is not drained after %s; the operation continues, see muster node show "+
+				"%s", n.ID, output.FormatDuration(timeout), n.ID)}
+	}
+	return n, err
+}

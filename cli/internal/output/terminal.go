@@ -1,0 +1,52 @@
+package output
+
+import (
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// PaintStatus colours a status, also if text in brackets follows it. It returns other text unchanged.
+func PaintStatus(cell string) string {
+	const green, yellow, red, plain = "\x1b[32m", "\x1b[33m", "\x1b[31m", "\x1b[0m"
+	word, more := cell, ""
+	if at := strings.Index(cell, " ("); at > 0 {
+		word, more = cell[:at], cell[at:]
+	}
+	switch word {
+	case "HEALTHY", "RUNNING", "CLEAR", "OK", "ACTIVE", "DONE", "CURRENT":
+		return green + word + plain + more
+	case "PENDING", "PROVISIONING", "STOPPING", "TERMINATING", "DEGRADED",
+		"HOLDS", "WARN", "WARNING", "DEPLOYING", "RESTARTING", "REMOVING", "PAUSED", "ROLLING_OUT":
+		return yellow + word + plain + more
+	case "UNHEALTHY", "CRITICAL", "FAILED", "LOST", "UNKNOWN", "PRUNED",
+		"REMOVED", "FAIL", "EXPIRED", "REVOKED", "UNAUTHENTICATED", "FORBIDDEN":
+		return red + word + plain + more
+	}
+	return cell
+}
+
+// PaintNothing returns cell without colour.
+func PaintNothing(cell string) string { return cell }
+
+// IsTerminal reports whether a reader or writer is a terminal.
+func IsTerminal(end any) bool {
+	file, ok := end.(*os.File)
+	if !ok {
+		return false
+	}
+	_, err := unix.IoctlGetTermios(int(file.Fd()), unix.TCGETS)
+	return err == nil
+}
+
+// TerminalWidth returns the width of a terminal, or 80 if it is unknown.
+func TerminalWidth(w io.Writer) int {
+	if file, ok := w.(*os.File); ok {
+		if size, err := unix.IoctlGetWinsize(int(file.Fd()), unix.TIOCGWINSZ); err == nil && size.Col > 0 {
+			return int(size.Col)
+		}
+	}
+	return 80
+}

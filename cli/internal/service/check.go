@@ -1,0 +1,64 @@
+package service
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/flagvalue"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/model"
+)
+
+const checkLong = `Report the result of a service's check of kind TTL. If no report arrives within the
+check's interval, the check becomes CRITICAL. STATUS is ok, warning, critical or
+unknown, or the exit code of a Nagios plugin, 0 to 3.
+
+This needs an access key with the role REGISTRAR, OPERATOR or ADMIN.`
+
+const checkExamples = `  muster service check svc-1 heartbeat ok
+  muster service check svc-1 backup warning --message 'the last one is 26 h old'
+  check_disk -w 10% -c 5% /; muster service check svc-1 disk $?`
+
+func serviceCheckCommand(cli *kit.CLI) *cobra.Command {
+	var message string
+	c := &cobra.Command{
+		Use:         "check SERVICE CHECK STATUS",
+		Short:       "Report the result of a service's TTL check",
+		Long:        checkLong,
+		Example:     checkExamples,
+		Args:        kit.ExactArgs(3, "a service's id, a check's name, and a status"),
+		Annotations: kit.Ignores("output", "no-color"),
+		RunE: func(c *cobra.Command, args []string) error {
+			status, err := checkStatus(args[2])
+			if err != nil {
+				return err
+			}
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			_, err = api.ReportCheck(c.Context(), model.ReportCheckInput{
+				ServiceID: model.ServiceID(args[0]), Check: args[1], Status: status, Output: message,
+			})
+			return err
+		},
+	}
+	c.Flags().StringVarP(&message, "message", "m", "", "`TEXT` that explains the status")
+	cli.SetCompletionIn(c, "STATUS", kit.CompleteWords("ok", "warning", "critical", "unknown"))
+	return c
+}
+
+// checkStatus parses a status or the exit code of a Nagios plugin.
+func checkStatus(word string) (model.CheckStatus, error) {
+	statuses := []model.CheckStatus{model.CheckOK, model.CheckWarning, model.CheckCritical, model.CheckUnknown}
+	if len(word) == 1 && word[0] >= '0' && int(word[0]-'0') < len(statuses) {
+		return statuses[word[0]-'0'], nil
+	}
+	status, ok := flagvalue.MatchWord(word, statuses)
+	if !ok {
+		return "", exit.UsageError("%s is not a status; use %s, or 0 to 3",
+			output.Quote(word), output.JoinWords(flagvalue.LowerWords(statuses), "or"))
+	}
+	return status, nil
+}

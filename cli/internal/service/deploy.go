@@ -1,0 +1,85 @@
+package service
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/image"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/spec"
+	"github.com/muster-cloud/muster/cli/internal/volume"
+	"github.com/muster-cloud/muster/client"
+)
+
+const deployLong = `Deploy a service into an instance. Its files come from --url, or from this machine with
+--upload. The node puts them into the instance, runs the command, checks it, and
+restarts it as --restart says. --instance names an existing instance. --type, or --cpus
+and --memory, launch a new instance for the service; it is terminated when the service
+is removed, and its volumes remain.
+
+Without --url and --upload, the service runs the entrypoint of an OCI --image, which the
+server pulls if it lacks it. The image also has the defaults of the command, --user,
+--dir, --port, --stop-signal and --check.
+
+--check KEY=VALUE,… adds a health check. Separate the keys with commas or blanks, and
+quote values that contain them:
+  kind=http    path=/ port= tls status= body= skip-verify
+  kind=tcp     port=
+  kind=exec    command="/bin/check -w 10", run in the instance; exit codes 0 to 3 as for Nagios plugins
+  kind=healthcheck  command=…, as in Docker: with the service's variables; only exit code 0 is OK
+  kind=ttl     reported by the service itself, with muster service check
+All kinds have name= interval=10s timeout=5s tries=1 pause= initial-delay= start-period=
+fail-after=1 pass-after=1.
+
+--register KEY=VALUE,… publishes an entry in the discovery feed while the service is
+healthy, with the keys cluster= protocol= service= address= port= priority= ttl=
+annotation.KEY=.
+
+--file reads all of this from YAML, with the field names of DeployServiceInput in the
+GraphQL schema. There, --url is deployUrl, and the restart policy is an object; cpus,
+memory, disk and upload are written as for the flags. Flags override the file; checks,
+entries, volumes, labels and variables are added to those in the file.`
+
+const deployExamples = `  muster service deploy web --type NANO --url https://example.org/web.tar.gz --sha256 9f86d0… \
+    --port 8080 --publish any --check 'kind=http path=/healthz interval=5s' --wait -- ./web -listen :8080
+  muster service deploy site --type SMALL --image nginx --publish any --wait
+  muster service deploy files --instance i-7 --port 80 --publish 30080 -- httpd -f -p 80 -h /srv
+  DB_PASSWORD=… muster service deploy api --instance i-7 --env DB_PASSWORD --env-file api.env -- /opt/api
+  muster service deploy shop --cpus 1.5 --memory 3G --volume shop:/data --upload ./build -- ./shop
+  muster service deploy -f web.yaml --wait`
+
+func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
+	var d spec.ServiceFlags
+	c := &cobra.Command{
+		Use: "deploy [NAME] [-- COMMAND...]", Short: "Deploy a service into an instance", Long: deployLong,
+		Example: deployExamples,
+		RunE: func(c *cobra.Command, args []string) error {
+			name, command, err := spec.SplitNameAndCommand(c, args)
+			if err != nil {
+				return err
+			}
+			input, err := d.BuildInput(cli, c.Flags(), name, command)
+			if err != nil {
+				return err
+			}
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			if d.Upload != "" {
+				if err := spec.UploadFiles(c.Context(), cli, api, d.Upload, &input); err != nil {
+					return err
+				}
+			}
+			service, err := image.CallAfterPull(c.Context(), cli, api, input.Image, func() (*client.Service, error) {
+				return api.DeployService(c.Context(), input)
+			})
+			if err != nil {
+				return d.Origin.ExplainError(err)
+			}
+			volume.PrintInstanceWarnings(c.Context(), cli, api, service.InstanceID, input.Volumes)
+			return finishService(c.Context(), cli, api, service, newWait(d.Wait, Healthy))
+		},
+	}
+	d.Declare(c.Flags())
+	return c
+}

@@ -1,0 +1,109 @@
+package spec
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/muster-cloud/muster/cli/internal/exit"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/upload"
+	"github.com/muster-cloud/muster/model"
+)
+
+// pendingUpload returns a deployUrl with which an input can be validated before its files are uploaded. sha256 is the
+// checksum in the input, or empty.
+func pendingUpload(sha256 string) string {
+	if url := model.UploadURL(strings.ToLower(sha256), "app"); model.UploadChecksum(url) != "" {
+		return url
+	}
+	return model.UploadURL(strings.Repeat("0", 64), "app")
+}
+
+// UploadFiles sends a file, a directory or, for -, standard input to the server, and sets the input's DeployURL.
+func UploadFiles(
+	ctx context.Context, cli *kit.CLI, api *client.Client, from string, in *model.DeployServiceInput,
+) error {
+	source, err := openUpload(cli, from, len(in.Command) > 0)
+	if err != nil {
+		return exit.UsageError("cannot upload %s: %w", output.Quote(from), err)
+	}
+	defer source.close()
+	name := filepath.Base(from)
+	if source.size < 0 || model.CheckName("name", name) != nil {
+		name = in.Name
+	}
+	line := output.StartProgress(ctx, cli.Std.Err, "uploading "+output.OneLine(from))
+	stored, err := api.Upload(ctx, name, source.body, source.size)
+	line.Stop()
+	if err != nil {
+		return err
+	}
+	in.DeployURL = stored.URL
+	return nil
+}
+
+// uploadSource is the content of an upload.
+type uploadSource struct {
+	body  io.Reader
+	size  int64 // in bytes; negative: unknown
+	close func()
+}
+
+func openUpload(cli *kit.CLI, from string, hasCommand bool) (uploadSource, error) {
+	if from == "-" {
+		return uploadSource{cli.Std.In, -1, func() {}}, nil
+	}
+	info, err := os.Stat(from)
+	switch {
+	case err != nil:
+		return uploadSource{}, fmt.Errorf("%w; give a directory, a tar file or an executable", err)
+	case info.IsDir() && !hasCommand:
+		return uploadSource{}, errors.New("a directory needs a command; put it after --, as in -- ./start")
+	case info.IsDir():
+		return packUpload(cli, from)
+	}
+	f, err := os.Open(from)
+	if err != nil {
+		return uploadSource{}, err
+	}
+	source := uploadSource{f, -1, func() { _ = f.Close() }}
+	if info.Mode().IsRegular() {
+		source.size = info.Size()
+	}
+	return source, nil
+}
+
+// packUpload streams a directory as a tar file, after it has warned of its questionable files.
+func packUpload(cli *kit.CLI, path string) (uploadSource, error) {
+	dir, err := upload.Scan(path)
+	if err != nil {
+		return uploadSource{}, err
+	}
+	if len(dir.Sensitive) > 0 {
+		cli.Notify("warning: the upload includes %s, which may hold secrets; every user in the instance can read "+
+			"uploaded files, and backups contain them", output.FormatPaths(dir.Sensitive))
+	}
+	if len(dir.Skipped) > 0 {
+		cli.Notify("skipped devices, pipes and sockets: %s", output.FormatPaths(dir.Skipped))
+	}
+	read, write := io.Pipe()
+	var packing sync.WaitGroup
+	packing.Go(func() {
+		buffered := bufio.NewWriterSize(write, 256<<10)
+		if err := dir.Pack(buffered); err != nil {
+			_ = write.CloseWithError(exit.UsageError("cannot upload %s: %w", output.Quote(path), err))
+			return
+		}
+		_ = write.CloseWithError(buffered.Flush())
+	})
+	return uploadSource{read, dir.Size, func() { _ = read.Close(); packing.Wait() }}, nil
+}

@@ -1,0 +1,243 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/muster-cloud/muster/cli/internal/flagvalue"
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/internal/phrase"
+	"github.com/muster-cloud/muster/model"
+)
+
+const aVolume = "the name of a volume"
+
+const volumeBackupLong = `Back a volume up to the server's --volume-backup-to, and wait for the result. Instances
+that write to it are paused at the end, usually for a second or two. A volume of an app
+is backed up together with the other volumes of its replica, with the app's settings.`
+
+func volumeBackupCommand(cli *kit.CLI) *cobra.Command {
+	var every time.Duration
+	var detach bool
+	c := &cobra.Command{
+		Use: "backup VOLUME", Short: "Back a volume up", Long: volumeBackupLong, Args: kit.ExactArgs(1, aVolume),
+		Example: "  muster volume backup pgdata\n  muster volume backup uploads --every 6h",
+		RunE: func(c *cobra.Command, args []string) error {
+			if c.Flags().Changed("every") {
+				return scheduleBackups(c.Context(), cli, args[0], every)
+			}
+			return runJob(c.Context(), cli, detach, (*client.Client).BackUpVolume, args[0])
+		},
+	}
+	c.Flags().DurationVar(&every, "every", 0,
+		"set a schedule for a volume without an app, instead of one backup; 0s: end it")
+	DeclareDetachFlag(c, &detach)
+	return c
+}
+
+func scheduleBackups(ctx context.Context, cli *kit.CLI, name string, every time.Duration) error {
+	api, err := cli.Connect()
+	if err != nil {
+		return err
+	}
+	o, err := api.ScheduleVolumeBackups(ctx, name, every)
+	if err != nil {
+		return err
+	}
+	return cli.PrintResult(o, func(w io.Writer) {
+		if every == 0 {
+			_, _ = fmt.Fprintf(w, "%s has no schedule; its backups stay\n", name)
+			return
+		}
+		_, _ = fmt.Fprintf(w, "%s is backed up every %s; see muster volume list-backups\n",
+			name, output.FormatDuration(every))
+	})
+}
+
+const volumeRestoreLong = `Restore a backup as a volume, and wait for the result. No instance may use the volume;
+stop its app first. A volume that has the name is renamed and kept, on every node. For
+the app of a lost node, muster app recover does all steps.
+
+The volumes of an app that were backed up together are restored together, except with
+--as or --alone.`
+
+func volumeRestoreCommand(cli *kit.CLI) *cobra.Command {
+	var in model.RestoreVolumeInput
+	var node string
+	var detach bool
+	c := &cobra.Command{
+		Use: "restore VOLUME", Short: "Restore a backup of a volume", Long: volumeRestoreLong,
+		Args:    kit.ExactArgs(1, aVolume),
+		Example: "  muster volume restore pgdata\n  muster volume restore pgdata --backup 4f1c9a02 --as pgdata-monday",
+		RunE: func(c *cobra.Command, args []string) error {
+			restore := func(api *client.Client, ctx context.Context, name string) (*model.VolumeJob, error) {
+				in.Name, in.NodeID = name, flagvalue.NilIfEmpty(node)
+				return api.RestoreVolume(ctx, in)
+			}
+			return runJob(c.Context(), cli, detach, restore, args[0])
+		},
+	}
+	c.Flags().StringVar(&in.Backup, "backup", "", "`ID` of the backup; if unset, the newest")
+	c.Flags().StringVar(&in.As, "as", "", "`NAME` of the restored volume, to leave the present one as it is")
+	c.Flags().BoolVar(&in.Alone, "alone", false, "leave out the volumes that were backed up together with it")
+	c.Flags().StringVar(&node, "node", "", "`NODE` for the volume, by id or uid; if unset, its present one or any")
+	DeclareDetachFlag(c, &detach)
+	return c
+}
+
+const volumeVerifyLong = `Restore the newest backup of a volume into a temporary one, and wait for the result. For
+a volume of an app, a replica without a network must then pass its checks with the data.`
+
+func volumeVerifyCommand(cli *kit.CLI) *cobra.Command {
+	var detach bool
+	c := &cobra.Command{
+		Use: "verify VOLUME", Short: "Test that the newest backup can be restored", Long: volumeVerifyLong,
+		Args: kit.ExactArgs(1, aVolume),
+		RunE: func(c *cobra.Command, args []string) error {
+			return runJob(c.Context(), cli, detach, (*client.Client).VerifyVolumeBackup, args[0])
+		},
+	}
+	DeclareDetachFlag(c, &detach)
+	return c
+}
+
+func volumeListBackupsCommand(cli *kit.CLI) *cobra.Command {
+	var scan bool
+	c := &cobra.Command{
+		Use: "list-backups [VOLUME]", Short: "List the backups of a volume, or the newest one of each",
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) > 1 || scan && len(args) == 0 {
+				return kit.ExactArgs(1, aVolume)(c, args)
+			}
+			api, err := cli.Connect()
+			if err != nil {
+				return err
+			}
+			if len(args) == 1 {
+				return listBackups(c.Context(), cli, api, args[0], scan)
+			}
+			records, err := kit.Collect(api.AllVolumeRecords(c.Context()))
+			if err != nil {
+				return err
+			}
+			return cli.PrintResult(WithTextDurations(records), func(w io.Writer) { PrintRecords(w, records) })
+		},
+	}
+	c.Flags().BoolVar(&scan, "scan", false, "read the repository first, for backups that this server does not know")
+	return c
+}
+
+func listBackups(ctx context.Context, cli *kit.CLI, api *client.Client, name string, scan bool) error {
+	if scan {
+		j, err := api.ScanVolumeBackups(ctx, name)
+		if err == nil {
+			_, err = AwaitJob(ctx, cli, api, j)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	o, err := api.VolumeRecord(ctx, name)
+	if err != nil {
+		return err
+	}
+	if o == nil && scan {
+		return model.Errorf(model.NotFound,
+			"the server's --volume-backup-to has no backup of a volume %s", output.Quote(name))
+	} else if o == nil {
+		return model.Errorf(model.NotFound, "the server knows no backup of a volume %s: see muster volume "+
+			"list-backups, or search the repository with --scan", output.Quote(name))
+	}
+	if scan && len(o.Backups) == 0 {
+		cli.Notify("the server's --volume-backup-to has no backup of %s; if it is not mounted, mount it and scan again",
+			name)
+	}
+	return cli.PrintResult(WithTextDurations(o), func(w io.Writer) {
+		output.PrintFields(w, cli.Painter(), "volume", o.Name, "app", o.App, "every", interval(o.Every), "last failure",
+			o.Failure,
+			"verified", verificationText(o.Verification), "kept copies", keptText(o))
+		t := &output.Table{Whole: []int{0, 1}}
+		t.AddRow("BACKUP", "DATA AS OF", "AGE", "SIZE")
+		for _, b := range o.Backups {
+			size := ""
+			if b.Size > 0 {
+				size = fmt.Sprintf("%.1f MiB", float64(b.Size)/(1<<20))
+			}
+			t.AddRow(b.ID, output.FormatTime(b.At), phrase.Ago(time.Now(), b.At), size)
+		}
+		_, _ = fmt.Fprintln(w)
+		t.Print(w)
+	})
+}
+
+func interval(every time.Duration) string {
+	if every == 0 {
+		return ""
+	}
+	return output.FormatDuration(every)
+}
+
+// PrintRecords prints one row for each volume, and below them what needs attention.
+func PrintRecords(w io.Writer, records []*model.VolumeRecord) {
+	t := &output.Table{Whole: []int{0, 1, 2, 3, 4}}
+	t.AddRow("VOLUME", "APP", "EVERY", "BACKUPS", "NEWEST", "VERIFIED")
+	for _, o := range records {
+		newest, verified := "", verificationText(o.Verification)
+		if len(o.Backups) > 0 {
+			newest = phrase.Ago(time.Now(), o.Backups[0].At) + " ago"
+		}
+		if o.Verification != nil && !o.Verification.Restorable {
+			verified = "no"
+		}
+		t.AddRow(o.Name, o.App, interval(o.Every), strconv.Itoa(len(o.Backups)), newest, verified)
+	}
+	t.Print(w)
+	for _, o := range records {
+		if o.Failure != "" {
+			_, _ = fmt.Fprintf(w, "%s: the last backup has failed: %s\n", o.Name, output.OneLine(o.Failure))
+		}
+		if o.Verification != nil && !o.Verification.Restorable {
+			_, _ = fmt.Fprintf(w, "%s: %s\n", o.Name, output.OneLine(verificationText(o.Verification)))
+		}
+		if len(o.Kept) > 0 {
+			_, _ = fmt.Fprintf(w, "%s: a restore has kept the former data as %s\n", o.Name, keptText(o))
+		}
+	}
+}
+
+func verificationText(v *model.Verification) string {
+	switch {
+	case v == nil:
+		return ""
+	case !v.Restorable:
+		return "the test restore at " + output.FormatTime(v.At) + " has failed: " + v.Reason
+	}
+	return restorableText(v.DataAt, v.Took, v.Checked)
+}
+
+func restorableText(dataAt *time.Time, took time.Duration, checked bool) string {
+	text := fmt.Sprintf("restorable, as of %s, in %s",
+		output.FormatOptionalTime(dataAt), output.FormatDuration(max(took.Round(time.Second), time.Second)))
+	if !checked {
+		text += " (files only)"
+	}
+	return text
+}
+
+func keptText(o *model.VolumeRecord) string {
+	texts := make([]string, len(o.Kept))
+	for k, kept := range o.Kept {
+		texts[k] = kept.Name + " on " + string(kept.Node)
+	}
+	if len(texts) == 0 {
+		return ""
+	}
+	return output.JoinWords(texts, "and")
+}

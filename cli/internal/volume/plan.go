@@ -1,0 +1,66 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/muster-cloud/muster/cli/internal/kit"
+	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/client"
+	"github.com/muster-cloud/muster/model"
+)
+
+// PrintWarnings prints warnings on standard error.
+func PrintWarnings(cli *kit.CLI, warnings []model.Warning) {
+	for _, w := range warnings {
+		cli.Notify("warning: %s", output.OneLine(w.Message))
+		_, _ = fmt.Fprintf(cli.Std.Err, "  to avoid that, %s\n  if it is intended, %s\n",
+			output.OneLine(w.Avoid), output.OneLine(w.Acknowledge))
+	}
+}
+
+// PrintPlan prints a table with the volume of each path.
+func PrintPlan(w io.Writer, volumes []model.PlannedVolume) {
+	t := &output.Table{Whole: []int{0, 1, 2, 3}}
+	t.AddRow("REPLICA", "PATH", "VOLUME", "DATA")
+	for _, o := range volumes {
+		t.AddRow(cmp.Or(o.Replica, "all"), o.Path, o.Volume, volumeUseText(o))
+	}
+	t.Print(w)
+}
+
+func volumeUseText(o model.PlannedVolume) string {
+	switch {
+	case o.Use == model.UseNew:
+		return "new and empty"
+	case o.Use == model.UseTemporary:
+		return "temporary, deleted with each replica"
+	case o.Use == model.UseShared:
+		return "shared with " + cmp.Or(strings.Join(o.SharedWith, ", "), "all replicas")
+	}
+	return strings.ReplaceAll(strings.ToLower(string(o.Use)), "_", " ")
+}
+
+// PrintPlanOutcome prints on standard error what a change of an app does with its volumes.
+func PrintPlanOutcome(cli *kit.CLI, d *client.Deployment) {
+	if cli.Format == output.AsTable {
+		for _, o := range d.Volumes {
+			text := strings.TrimSpace("volume "+o.Volume) + " at " + o.Path + ": " + volumeUseText(o)
+			_, _ = fmt.Fprintf(cli.Std.Err, "  %s\n", output.OneLine(text))
+		}
+	}
+	PrintWarnings(cli, d.Warnings)
+}
+
+// PrintInstanceWarnings prints the warnings about the volumes of a new instance.
+func PrintInstanceWarnings(
+	ctx context.Context, cli *kit.CLI, api *client.Client, id model.InstanceID, mounts []model.VolumeMount,
+) {
+	if len(mounts) > 0 {
+		warnings, _ := api.InstanceWarnings(ctx, id) // the launch has succeeded in any case
+		PrintWarnings(cli, warnings)
+	}
+}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/workers"
 	"github.com/muster-cloud/muster/agent/proc"
 	"github.com/muster-cloud/muster/model"
 )
@@ -79,11 +80,10 @@ type Manager struct {
 	slots      chan struct{} // limits the checks that run at a time
 	fetches    chan struct{} // limits the downloads at a time
 	publisher  publisher
+	workers    *workers.Pool // one worker for each unit
 
 	mu      sync.Mutex
 	units   map[model.ServiceID]*unit
-	pending []*unit // units that Run has not started yet
-	wake    chan struct{}
 	settled chan struct{} // closed after the units of the first Want have been examined
 	first   bool          // Want has been called
 	told    chan []*unit  // the units of the first Want
@@ -108,7 +108,7 @@ func New(o Options) *Manager {
 	}
 	m := &Manager{
 		o: o, slots: make(chan struct{}, o.Checks), fetches: make(chan struct{}, o.Fetches),
-		units: map[model.ServiceID]*unit{}, wake: make(chan struct{}, 1),
+		units: map[model.ServiceID]*unit{}, workers: workers.New(),
 		settled: make(chan struct{}), told: make(chan []*unit, 1),
 	}
 	m.publisher = publisher{m: m, due: make(chan struct{}, 1)}
@@ -127,30 +127,8 @@ func (m *Manager) Run(ctx context.Context) error {
 	}
 	group.Go(func() error { return m.publisher.run(ctx) })
 	group.Go(func() error { return m.settle(ctx) })
-	group.Go(func() error {
-		for {
-			for _, u := range m.take() {
-				group.Go(func() error {
-					u.run(ctx)
-					return nil
-				})
-			}
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-m.wake:
-			}
-		}
-	})
+	group.Go(func() error { return m.workers.Run(ctx) })
 	return group.Wait()
-}
-
-func (m *Manager) take() []*unit {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	taken := m.pending
-	m.pending = nil
-	return taken
 }
 
 // Want sets the desired state of all services on the node. Services that are left out are no longer reported and lose
@@ -158,6 +136,7 @@ func (m *Manager) take() []*unit {
 func (m *Manager) Want(machines []Machine) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	var added []*unit
 	named := map[model.ServiceID]bool{}
 	for _, machine := range machines {
 		for _, s := range machine.Services {
@@ -166,7 +145,7 @@ func (m *Manager) Want(machines []Machine) {
 			if u == nil {
 				u = newUnit(m, s.ID)
 				m.units[s.ID] = u
-				m.pending = append(m.pending, u)
+				added = append(added, u)
 			}
 			w := wanted{service: s, machine: machine.Name, addr: machine.Addr, running: machine.Running}
 			if s.Drain > 0 {
@@ -183,13 +162,10 @@ func (m *Manager) Want(machines []Machine) {
 	}
 	if !m.first {
 		m.first = true
-		m.told <- slices.Clone(m.pending)
+		m.told <- added
 	}
-	if len(m.pending) > 0 {
-		select {
-		case m.wake <- struct{}{}:
-		default:
-		}
+	for _, u := range added {
+		m.workers.Add(u.run)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/agent/internal/workers"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -64,12 +65,11 @@ type Options struct {
 
 // Supervisor keeps processes in their desired state. Its methods are safe for concurrent use.
 type Supervisor struct {
-	o Options
+	o       Options
+	workers *workers.Pool // one worker for each keeper
 
 	mu      sync.Mutex
 	keepers map[driver.ProcessRef]*keeper
-	pending []*keeper     // keepers that Run has not started yet
-	wake    chan struct{} // signals new ones in pending
 }
 
 // New returns a Supervisor without processes. Run starts its work.
@@ -83,7 +83,7 @@ func New(o Options) *Supervisor {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Supervisor{o: o, keepers: map[driver.ProcessRef]*keeper{}, wake: make(chan struct{}, 1)}
+	return &Supervisor{o: o, keepers: map[driver.ProcessRef]*keeper{}, workers: workers.New()}
 }
 
 // Run works until ctx ends. The processes continue.
@@ -95,30 +95,8 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		}
 		return nil
 	})
-	group.Go(func() error {
-		for {
-			for _, k := range s.takePending() {
-				group.Go(func() error {
-					k.run(ctx)
-					return nil
-				})
-			}
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-s.wake:
-			}
-		}
-	})
+	group.Go(func() error { return s.workers.Run(ctx) })
 	return group.Wait()
-}
-
-func (s *Supervisor) takePending() []*keeper {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	taken := s.pending
-	s.pending = nil
-	return taken
 }
 
 // Keep keeps a process running, or changes the settings of a supervised one. A running process of the same generation
@@ -189,13 +167,11 @@ func (s *Supervisor) want(ref driver.ProcessRef, w want) {
 		}
 		k = &keeper{s: s, ref: ref, woken: make(chan struct{}, 1), status: Status{Ref: ref, State: Starting}}
 		s.keepers[ref] = k
-		s.pending = append(s.pending, k)
-		select {
-		case s.wake <- struct{}{}:
-		default:
-		}
 	}
 	k.set(w)
+	if !ok {
+		s.workers.Add(k.run)
+	}
 }
 
 // forget removes a keeper that has finished. It returns false if another state is wanted meanwhile, so that the keeper

@@ -56,11 +56,7 @@ func (c *Client) AllApps(ctx context.Context, filter *model.AppFilter) iter.Seq2
 		if err != nil || answer.Apps == nil {
 			return nil, PageInfo{}, err
 		}
-		apps := make([]*App, len(answer.Apps.Edges))
-		for i, edge := range answer.Apps.Edges {
-			apps[i] = edge.Node
-		}
-		return apps, answer.Apps.PageInfo, nil
+		return unpackPage[App](answer.Apps, nil)
 	})
 }
 
@@ -130,13 +126,8 @@ func (c *Client) DeployApp(ctx context.Context, input model.DeployAppInput) (*De
 
 // ScaleApp sets the number of replicas.
 func (c *Client) ScaleApp(ctx context.Context, input model.ScaleAppInput) (*App, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
-		answer, err := operations.ScaleApp(ctx, api, input)
-		if err != nil || answer.ScaleApp == nil {
-			return nil, err
-		}
-		return answer.ScaleApp.App, nil
-	})
+	pick := func(r *operations.ScaleAppResponse) *App { return orZero(r.ScaleApp).App }
+	return once(ctx, c, newCall(operations.ScaleApp, input, pick))
 }
 
 // ScaleAppWithWarnings is ScaleApp that also returns the volumes of the replicas, and the warnings about them. The
@@ -184,55 +175,30 @@ func (c *Client) RestartApp(ctx context.Context, input model.RestartAppInput) (*
 
 // StopApp removes all replicas. The app keeps its settings, releases and volumes.
 func (c *Client) StopApp(ctx context.Context, id model.AppID) (*App, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
-		answer, err := operations.StopApp(ctx, api, string(id))
-		if err != nil || answer.StopApp == nil {
-			return nil, err
-		}
-		return answer.StopApp.App, nil
-	})
+	pick := func(r *operations.StopAppResponse) *App { return orZero(r.StopApp).App }
+	return once(ctx, c, newCall(operations.StopApp, string(id), pick))
 }
 
 // StartApp starts the replicas of a stopped app.
 func (c *Client) StartApp(ctx context.Context, id model.AppID) (*App, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
-		answer, err := operations.StartApp(ctx, api, string(id))
-		if err != nil || answer.StartApp == nil {
-			return nil, err
-		}
-		return answer.StartApp.App, nil
-	})
+	pick := func(r *operations.StartAppResponse) *App { return orZero(r.StartApp).App }
+	return once(ctx, c, newCall(operations.StartApp, string(id), pick))
 }
 
 // RemoveApp removes all replicas, and then the app.
 func (c *Client) RemoveApp(ctx context.Context, id model.AppID) (*App, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
-		answer, err := operations.RemoveApp(ctx, api, string(id))
-		if err != nil || answer.RemoveApp == nil {
-			return nil, err
-		}
-		return answer.RemoveApp.App, nil
-	})
+	pick := func(r *operations.RemoveAppResponse) *App { return orZero(r.RemoveApp).App }
+	return once(ctx, c, newCall(operations.RemoveApp, string(id), pick))
 }
 
 // PauseRollout keeps a rollout from replacing further replicas.
 func (c *Client) PauseRollout(ctx context.Context, id model.AppID) (*App, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
-		answer, err := operations.PauseRollout(ctx, api, string(id))
-		if err != nil || answer.PauseRollout == nil {
-			return nil, err
-		}
-		return answer.PauseRollout.App, nil
-	})
+	pick := func(r *operations.PauseRolloutResponse) *App { return orZero(r.PauseRollout).App }
+	return once(ctx, c, newCall(operations.PauseRollout, string(id), pick))
 }
 
 // ResumeRollout continues a paused rollout.
 func (c *Client) ResumeRollout(ctx context.Context, id model.AppID) (*App, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*App, error) {
-		answer, err := operations.ResumeRollout(ctx, api, string(id))
-		if err != nil || answer.ResumeRollout == nil {
-			return nil, err
-		}
-		return answer.ResumeRollout.App, nil
-	})
+	pick := func(r *operations.ResumeRolloutResponse) *App { return orZero(r.ResumeRollout).App }
+	return once(ctx, c, newCall(operations.ResumeRollout, string(id), pick))
 }

@@ -31,14 +31,6 @@ func (c *Client) AuditLog(ctx context.Context, filter *model.AuditFilter, page m
 // AllAudit iterates over the matching audit entries, newest first. It ends after the first error.
 func (c *Client) AllAudit(ctx context.Context, filter *model.AuditFilter) iter.Seq2[*AuditEntry, error] {
 	return all(func(page model.PageInput) ([]*AuditEntry, PageInfo, error) {
-		answer, err := c.AuditLog(ctx, filter, page)
-		if err != nil {
-			return nil, PageInfo{}, err
-		}
-		entries := make([]*AuditEntry, len(answer.Edges))
-		for i, edge := range answer.Edges {
-			entries[i] = edge.Node
-		}
-		return entries, answer.PageInfo, nil
+		return unpackPage[AuditEntry](c.AuditLog(ctx, filter, page))
 	})
 }

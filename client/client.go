@@ -183,6 +183,27 @@ func (d doer) Do(req *http.Request) (*http.Response, error) {
 // call runs a generated operation and returns the requested object.
 type call[T any] func(context.Context, graphql.Client) (*T, error)
 
+// newCall returns the call of a generated operation with one argument. pick takes the result from the response.
+func newCall[A, R, T any](
+	operation func(context.Context, graphql.Client, A) (*R, error), argument A, pick func(*R) *T,
+) call[T] {
+	return func(ctx context.Context, api graphql.Client) (*T, error) {
+		response, err := operation(ctx, api, argument)
+		if err != nil {
+			return nil, err
+		}
+		return pick(response), nil
+	}
+}
+
+// orZero returns the payload of a response, or an empty one for null.
+func orZero[P any](payload *P) *P {
+	if payload == nil {
+		return new(P)
+	}
+	return payload
+}
+
 // once makes one attempt within Options.Timeout. Without an error, the result is not nil.
 func once[T any](ctx context.Context, c *Client, do call[T]) (*T, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.options.Timeout)

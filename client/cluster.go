@@ -35,13 +35,8 @@ func (c *Client) ClusterHealth(ctx context.Context) (*ClusterHealth, error) {
 // ReleaseBrake releases the brake, so that silent nodes are pruned. reason is recorded in the change log. It returns
 // CONFLICT if the brake does not hold.
 func (c *Client) ReleaseBrake(ctx context.Context, reason string) (*Brake, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Brake, error) {
-		answer, err := operations.ReleaseBrake(ctx, api, reason)
-		if err != nil || answer.ReleaseBrake == nil {
-			return nil, err
-		}
-		return answer.ReleaseBrake.Brake, nil
-	})
+	pick := func(r *operations.ReleaseBrakeResponse) *Brake { return orZero(r.ReleaseBrake).Brake }
+	return once(ctx, c, newCall(operations.ReleaseBrake, reason, pick))
 }
 
 // ServerInfo returns the server's version and current cursor.

@@ -57,15 +57,7 @@ func (c *Client) Images(ctx context.Context, page model.PageInput) (*ImageConnec
 // AllImages iterates over the server's images. It ends after the first error.
 func (c *Client) AllImages(ctx context.Context) iter.Seq2[*Image, error] {
 	return all(func(page model.PageInput) ([]*Image, PageInfo, error) {
-		answer, err := c.Images(ctx, page)
-		if err != nil {
-			return nil, PageInfo{}, err
-		}
-		images := make([]*Image, len(answer.Edges))
-		for i, edge := range answer.Edges {
-			images[i] = edge.Node
-		}
-		return images, answer.PageInfo, nil
+		return unpackPage[Image](c.Images(ctx, page))
 	})
 }
 

@@ -68,24 +68,14 @@ func (c *Client) RegistryLogins(ctx context.Context) ([]RegistryLogin, error) {
 
 // LoginRegistry stores the settings of an OCI registry on the server, if the registry accepts them.
 func (c *Client) LoginRegistry(ctx context.Context, login model.RegistryLogin) (*RegistryLogin, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*RegistryLogin, error) {
-		answer, err := operations.LoginRegistry(ctx, api, login)
-		if err != nil || answer.LoginRegistry == nil {
-			return nil, err
-		}
-		return answer.LoginRegistry.Login, nil
-	})
+	pick := func(r *operations.LoginRegistryResponse) *RegistryLogin { return orZero(r.LoginRegistry).Login }
+	return once(ctx, c, newCall(operations.LoginRegistry, login, pick))
 }
 
 // LogoutRegistry deletes the settings of an OCI registry. NOT_FOUND: there are none.
 func (c *Client) LogoutRegistry(ctx context.Context, host string) (*RegistryLogin, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*RegistryLogin, error) {
-		answer, err := operations.LogoutRegistry(ctx, api, host)
-		if err != nil || answer.LogoutRegistry == nil {
-			return nil, err
-		}
-		return answer.LogoutRegistry.Login, nil
-	})
+	pick := func(r *operations.LogoutRegistryResponse) *RegistryLogin { return orZero(r.LogoutRegistry).Login }
+	return once(ctx, c, newCall(operations.LogoutRegistry, host, pick))
 }
 
 // isOfPull reports whether an error concerns a pull that continues or has failed, and not the server.

@@ -48,15 +48,7 @@ func (c *Client) Instances(ctx context.Context, filter *model.InstanceFilter, pa
 // AllInstances iterates over the matching instances. It ends after the first error.
 func (c *Client) AllInstances(ctx context.Context, filter *model.InstanceFilter) iter.Seq2[*Instance, error] {
 	return all(func(page model.PageInput) ([]*Instance, PageInfo, error) {
-		answer, err := c.Instances(ctx, filter, page)
-		if err != nil {
-			return nil, PageInfo{}, err
-		}
-		instances := make([]*Instance, len(answer.Edges))
-		for i, edge := range answer.Edges {
-			instances[i] = edge.Node
-		}
-		return instances, answer.PageInfo, nil
+		return unpackPage[Instance](c.Instances(ctx, filter, page))
 	})
 }
 
@@ -75,77 +67,42 @@ func (c *Client) LaunchInstance(ctx context.Context, input model.LaunchInstanceI
 	if input.RequestID == "" {
 		input.RequestID = rand.Text()
 	}
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
-		answer, err := operations.LaunchInstance(ctx, api, input)
-		if err != nil || answer.LaunchInstance == nil {
-			return nil, err
-		}
-		return answer.LaunchInstance.Instance, nil
-	})
+	pick := func(r *operations.LaunchInstanceResponse) *Instance { return orZero(r.LaunchInstance).Instance }
+	return repeat(ctx, c, newCall(operations.LaunchInstance, input, pick))
 }
 
 // StartInstance starts an instance that is STOPPED or FAILED.
 func (c *Client) StartInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
-		answer, err := operations.StartInstance(ctx, api, string(id))
-		if err != nil || answer.StartInstance == nil {
-			return nil, err
-		}
-		return answer.StartInstance.Instance, nil
-	})
+	pick := func(r *operations.StartInstanceResponse) *Instance { return orZero(r.StartInstance).Instance }
+	return once(ctx, c, newCall(operations.StartInstance, string(id), pick))
 }
 
 // StopInstance stops an instance. It keeps its id and its disk.
 func (c *Client) StopInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
-		answer, err := operations.StopInstance(ctx, api, string(id))
-		if err != nil || answer.StopInstance == nil {
-			return nil, err
-		}
-		return answer.StopInstance.Instance, nil
-	})
+	pick := func(r *operations.StopInstanceResponse) *Instance { return orZero(r.StopInstance).Instance }
+	return once(ctx, c, newCall(operations.StopInstance, string(id), pick))
 }
 
 // RestartInstance restarts an instance with a new generation.
 func (c *Client) RestartInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
-		answer, err := operations.RestartInstance(ctx, api, string(id))
-		if err != nil || answer.RestartInstance == nil {
-			return nil, err
-		}
-		return answer.RestartInstance.Instance, nil
-	})
+	pick := func(r *operations.RestartInstanceResponse) *Instance { return orZero(r.RestartInstance).Instance }
+	return once(ctx, c, newCall(operations.RestartInstance, string(id), pick))
 }
 
 // TerminateInstance terminates an instance and deletes its disk.
 func (c *Client) TerminateInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
-		answer, err := operations.TerminateInstance(ctx, api, string(id))
-		if err != nil || answer.TerminateInstance == nil {
-			return nil, err
-		}
-		return answer.TerminateInstance.Instance, nil
-	})
+	pick := func(r *operations.TerminateInstanceResponse) *Instance { return orZero(r.TerminateInstance).Instance }
+	return once(ctx, c, newCall(operations.TerminateInstance, string(id), pick))
 }
 
 // AdoptInstance manages an UNKNOWN instance in its current state.
 func (c *Client) AdoptInstance(ctx context.Context, id model.InstanceID) (*Instance, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
-		answer, err := operations.AdoptInstance(ctx, api, string(id))
-		if err != nil || answer.AdoptInstance == nil {
-			return nil, err
-		}
-		return answer.AdoptInstance.Instance, nil
-	})
+	pick := func(r *operations.AdoptInstanceResponse) *Instance { return orZero(r.AdoptInstance).Instance }
+	return once(ctx, c, newCall(operations.AdoptInstance, string(id), pick))
 }
 
 // LabelInstance changes labels of an instance.
 func (c *Client) LabelInstance(ctx context.Context, input model.LabelInput) (*Instance, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Instance, error) {
-		answer, err := operations.LabelInstance(ctx, api, input)
-		if err != nil || answer.LabelInstance == nil {
-			return nil, err
-		}
-		return answer.LabelInstance.Instance, nil
-	})
+	pick := func(r *operations.LabelInstanceResponse) *Instance { return orZero(r.LabelInstance).Instance }
+	return once(ctx, c, newCall(operations.LabelInstance, input, pick))
 }

@@ -44,15 +44,7 @@ func (c *Client) AccessKeys(ctx context.Context, page model.PageInput) (*AccessK
 // AllAccessKeys iterates over the access keys. It ends after the first error.
 func (c *Client) AllAccessKeys(ctx context.Context) iter.Seq2[*AccessKey, error] {
 	return all(func(page model.PageInput) ([]*AccessKey, PageInfo, error) {
-		answer, err := c.AccessKeys(ctx, page)
-		if err != nil {
-			return nil, PageInfo{}, err
-		}
-		keys := make([]*AccessKey, len(answer.Edges))
-		for i, edge := range answer.Edges {
-			keys[i] = edge.Node
-		}
-		return keys, answer.PageInfo, nil
+		return unpackPage[AccessKey](c.AccessKeys(ctx, page))
 	})
 }
 
@@ -70,13 +62,8 @@ func (c *Client) CreateAccessKey(ctx context.Context, input model.CreateAccessKe
 
 // RevokeAccessKey revokes a key permanently and closes its connections.
 func (c *Client) RevokeAccessKey(ctx context.Context, id model.KeyID) (*AccessKey, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*AccessKey, error) {
-		answer, err := operations.RevokeAccessKey(ctx, api, string(id))
-		if err != nil || answer.RevokeAccessKey == nil {
-			return nil, err
-		}
-		return answer.RevokeAccessKey.AccessKey, nil
-	})
+	pick := func(r *operations.RevokeAccessKeyResponse) *AccessKey { return orZero(r.RevokeAccessKey).AccessKey }
+	return once(ctx, c, newCall(operations.RevokeAccessKey, string(id), pick))
 }
 
 // RotateAccessKey gives a key a new secret. The old one stays valid for overlap.

@@ -9,6 +9,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -62,7 +63,7 @@ func (c *Client) readLog(ctx context.Context, l *logReader) error {
 		if o.OnDisconnect != nil {
 			o.OnDisconnect(loss.err, pause)
 		}
-		if !sleep(ctx, pause) {
+		if !delay.Sleep(ctx, pause) {
 			return ctx.Err()
 		}
 	}

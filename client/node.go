@@ -47,40 +47,8 @@ func (c *Client) Nodes(ctx context.Context, filter *model.NodeFilter, page model
 // AllNodes iterates over the matching nodes. It ends after the first error.
 func (c *Client) AllNodes(ctx context.Context, filter *model.NodeFilter) iter.Seq2[*Node, error] {
 	return all(func(page model.PageInput) ([]*Node, PageInfo, error) {
-		answer, err := c.Nodes(ctx, filter, page)
-		if err != nil {
-			return nil, PageInfo{}, err
-		}
-		nodes := make([]*Node, len(answer.Edges))
-		for i, edge := range answer.Edges {
-			nodes[i] = edge.Node
-		}
-		return nodes, answer.PageInfo, nil
+		return unpackPage[Node](c.Nodes(ctx, filter, page))
 	})
-}
-
-// all iterates over the pages of read.
-func all[T any](read func(model.PageInput) ([]*T, PageInfo, error)) iter.Seq2[*T, error] {
-	return func(yield func(*T, error) bool) {
-		first := model.MaxPage
-		page := model.PageInput{First: &first}
-		for {
-			objects, info, err := read(page)
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			for _, object := range objects {
-				if !yield(object, nil) {
-					return
-				}
-			}
-			if !info.HasNextPage || info.EndCursor == nil {
-				return
-			}
-			page.After = info.EndCursor
-		}
-	}
 }
 
 // CordonNode stops placing new instances on a node (id or uid). reason is recorded in the change log.
@@ -97,46 +65,26 @@ func (c *Client) CordonNode(ctx context.Context, id, reason string) (*Node, erro
 // DrainNode cordons a node and waits for its instances to end. At the deadline, the rest is stopped. UncordonNode
 // cancels it.
 func (c *Client) DrainNode(ctx context.Context, input model.DrainNodeInput) (*Node, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Node, error) {
-		answer, err := operations.DrainNode(ctx, api, input)
-		if err != nil || answer.DrainNode == nil {
-			return nil, err
-		}
-		return answer.DrainNode.Node, nil
-	})
+	pick := func(r *operations.DrainNodeResponse) *Node { return orZero(r.DrainNode).Node }
+	return once(ctx, c, newCall(operations.DrainNode, input, pick))
 }
 
 // LabelNode changes the labels of a node (id or uid).
 func (c *Client) LabelNode(ctx context.Context, input model.LabelInput) (*Node, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Node, error) {
-		answer, err := operations.LabelNode(ctx, api, input)
-		if err != nil || answer.LabelNode == nil {
-			return nil, err
-		}
-		return answer.LabelNode.Node, nil
-	})
+	pick := func(r *operations.LabelNodeResponse) *Node { return orZero(r.LabelNode).Node }
+	return once(ctx, c, newCall(operations.LabelNode, input, pick))
 }
 
 // UncordonNode allows new instances on a node (id or uid) again.
 func (c *Client) UncordonNode(ctx context.Context, id string) (*Node, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Node, error) {
-		answer, err := operations.UncordonNode(ctx, api, id)
-		if err != nil || answer.UncordonNode == nil {
-			return nil, err
-		}
-		return answer.UncordonNode.Node, nil
-	})
+	pick := func(r *operations.UncordonNodeResponse) *Node { return orZero(r.UncordonNode).Node }
+	return once(ctx, c, newCall(operations.UncordonNode, id, pick))
 }
 
 // RemoveNode removes a node (id or uid) from the cluster and returns its last state.
 func (c *Client) RemoveNode(ctx context.Context, id string) (*Node, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Node, error) {
-		answer, err := operations.RemoveNode(ctx, api, id)
-		if err != nil || answer.RemoveNode == nil {
-			return nil, err
-		}
-		return answer.RemoveNode.Node, nil
-	})
+	pick := func(r *operations.RemoveNodeResponse) *Node { return orZero(r.RemoveNode).Node }
+	return once(ctx, c, newCall(operations.RemoveNode, id, pick))
 }
 
 // ForgetNode deletes a node that is lost or was removed (uid or id), with its keys and instances, and returns its last

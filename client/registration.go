@@ -31,24 +31,14 @@ func (c *Client) Registrations(ctx context.Context, f model.RegistrationFilter, 
 // Register adds an entry manually, or changes one. It is retried while the server is UNAVAILABLE, because it is
 // idempotent.
 func (c *Client) Register(ctx context.Context, input model.RegisterInput) (*Entry, error) {
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Entry, error) {
-		answer, err := operations.Register(ctx, api, input)
-		if err != nil || answer.Register == nil {
-			return nil, err
-		}
-		return answer.Register.Registration, nil
-	})
+	pick := func(r *operations.RegisterResponse) *Entry { return orZero(r.Register).Registration }
+	return repeat(ctx, c, newCall(operations.Register, input, pick))
 }
 
 // Deregister removes an entry that was added manually.
 func (c *Client) Deregister(ctx context.Context, input model.DeregisterInput) (*Entry, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Entry, error) {
-		answer, err := operations.Deregister(ctx, api, input)
-		if err != nil || answer.Deregister == nil {
-			return nil, err
-		}
-		return answer.Deregister.Registration, nil
-	})
+	pick := func(r *operations.DeregisterResponse) *Entry { return orZero(r.Deregister).Registration }
+	return once(ctx, c, newCall(operations.Deregister, input, pick))
 }
 
 // VerifyFeed compares the discovery feed with the entries that the cluster should have in it. With repair, it corrects

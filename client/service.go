@@ -47,15 +47,7 @@ func (c *Client) Services(ctx context.Context, filter *model.ServiceFilter, page
 // AllServices iterates over the matching services. It ends after the first error.
 func (c *Client) AllServices(ctx context.Context, filter *model.ServiceFilter) iter.Seq2[*Service, error] {
 	return all(func(page model.PageInput) ([]*Service, PageInfo, error) {
-		answer, err := c.Services(ctx, filter, page)
-		if err != nil {
-			return nil, PageInfo{}, err
-		}
-		services := make([]*Service, len(answer.Edges))
-		for i, edge := range answer.Edges {
-			services[i] = edge.Node
-		}
-		return services, answer.PageInfo, nil
+		return unpackPage[Service](c.Services(ctx, filter, page))
 	})
 }
 
@@ -65,13 +57,8 @@ func (c *Client) DeployService(ctx context.Context, input model.DeployServiceInp
 	if input.RequestID == "" {
 		input.RequestID = rand.Text()
 	}
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
-		answer, err := operations.DeployService(ctx, api, input)
-		if err != nil || answer.DeployService == nil {
-			return nil, err
-		}
-		return answer.DeployService.Service, nil
-	})
+	pick := func(r *operations.DeployServiceResponse) *Service { return orZero(r.DeployService).Service }
+	return repeat(ctx, c, newCall(operations.DeployService, input, pick))
 }
 
 // RegisterService registers a process that already runs as a service. For retries, see DeployService.
@@ -79,66 +66,36 @@ func (c *Client) RegisterService(ctx context.Context, input model.RegisterServic
 	if input.RequestID == "" {
 		input.RequestID = rand.Text()
 	}
-	return repeat(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
-		answer, err := operations.RegisterService(ctx, api, input)
-		if err != nil || answer.RegisterService == nil {
-			return nil, err
-		}
-		return answer.RegisterService.Service, nil
-	})
+	pick := func(r *operations.RegisterServiceResponse) *Service { return orZero(r.RegisterService).Service }
+	return repeat(ctx, c, newCall(operations.RegisterService, input, pick))
 }
 
 // StartService starts a stopped or failed service.
 func (c *Client) StartService(ctx context.Context, id model.ServiceID) (*Service, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
-		answer, err := operations.StartService(ctx, api, string(id))
-		if err != nil || answer.StartService == nil {
-			return nil, err
-		}
-		return answer.StartService.Service, nil
-	})
+	pick := func(r *operations.StartServiceResponse) *Service { return orZero(r.StartService).Service }
+	return once(ctx, c, newCall(operations.StartService, string(id), pick))
 }
 
 // StopService stops a service. It keeps its id, its files and its log.
 func (c *Client) StopService(ctx context.Context, id model.ServiceID) (*Service, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
-		answer, err := operations.StopService(ctx, api, string(id))
-		if err != nil || answer.StopService == nil {
-			return nil, err
-		}
-		return answer.StopService.Service, nil
-	})
+	pick := func(r *operations.StopServiceResponse) *Service { return orZero(r.StopService).Service }
+	return once(ctx, c, newCall(operations.StopService, string(id), pick))
 }
 
 // RestartService restarts a service with a new generation.
 func (c *Client) RestartService(ctx context.Context, id model.ServiceID) (*Service, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
-		answer, err := operations.RestartService(ctx, api, string(id))
-		if err != nil || answer.RestartService == nil {
-			return nil, err
-		}
-		return answer.RestartService.Service, nil
-	})
+	pick := func(r *operations.RestartServiceResponse) *Service { return orZero(r.RestartService).Service }
+	return once(ctx, c, newCall(operations.RestartService, string(id), pick))
 }
 
 // RemoveService removes a service, and the instance that was launched for it.
 func (c *Client) RemoveService(ctx context.Context, id model.ServiceID) (*Service, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
-		answer, err := operations.RemoveService(ctx, api, string(id))
-		if err != nil || answer.RemoveService == nil {
-			return nil, err
-		}
-		return answer.RemoveService.Service, nil
-	})
+	pick := func(r *operations.RemoveServiceResponse) *Service { return orZero(r.RemoveService).Service }
+	return once(ctx, c, newCall(operations.RemoveService, string(id), pick))
 }
 
 // ReportCheck reports the result of a TTL check. After UNAVAILABLE, report it again.
 func (c *Client) ReportCheck(ctx context.Context, input model.ReportCheckInput) (*Service, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*Service, error) {
-		answer, err := operations.ReportCheck(ctx, api, input)
-		if err != nil || answer.ReportCheck == nil {
-			return nil, err
-		}
-		return answer.ReportCheck.Service, nil
-	})
+	pick := func(r *operations.ReportCheckResponse) *Service { return orZero(r.ReportCheck).Service }
+	return once(ctx, c, newCall(operations.ReportCheck, input, pick))
 }

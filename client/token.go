@@ -38,11 +38,6 @@ func (c *Client) CreateJoinToken(ctx context.Context, input model.CreateJoinToke
 
 // RevokeJoinToken revokes a token and returns its last state. Nodes that joined with it stay.
 func (c *Client) RevokeJoinToken(ctx context.Context, id model.TokenID) (*JoinToken, error) {
-	return once(ctx, c, func(ctx context.Context, api graphql.Client) (*JoinToken, error) {
-		answer, err := operations.RevokeJoinToken(ctx, api, string(id))
-		if err != nil || answer.RevokeJoinToken == nil {
-			return nil, err
-		}
-		return answer.RevokeJoinToken.JoinToken, nil
-	})
+	pick := func(r *operations.RevokeJoinTokenResponse) *JoinToken { return orZero(r.RevokeJoinToken).JoinToken }
+	return once(ctx, c, newCall(operations.RevokeJoinToken, string(id), pick))
 }

@@ -25,11 +25,7 @@ func (c *Client) InstanceUsages(ctx context.Context, filter *model.InstanceFilte
 		if err != nil || answer.Instances == nil {
 			return nil, PageInfo{}, err
 		}
-		usages := make([]*InstanceUsage, len(answer.Instances.Edges))
-		for i, edge := range answer.Instances.Edges {
-			usages[i] = edge.Node
-		}
-		return usages, answer.Instances.PageInfo, nil
+		return unpackPage[InstanceUsage](answer.Instances, nil)
 	})
 }
 
@@ -42,10 +38,6 @@ func (c *Client) NodeUsages(ctx context.Context, filter *model.NodeFilter) iter.
 		if err != nil || answer.Nodes == nil {
 			return nil, PageInfo{}, err
 		}
-		usages := make([]*NodeUsage, len(answer.Nodes.Edges))
-		for i, edge := range answer.Nodes.Edges {
-			usages[i] = edge.Node
-		}
-		return usages, answer.Nodes.PageInfo, nil
+		return unpackPage[NodeUsage](answer.Nodes, nil)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"github.com/muster-cloud/muster/client/operations"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -117,7 +118,7 @@ func (c *Client) watch(ctx context.Context, what subscription, o WatchOptions, e
 		if o.OnDisconnect != nil {
 			o.OnDisconnect(loss.err, pause)
 		}
-		if !sleep(ctx, pause) {
+		if !delay.Sleep(ctx, pause) {
 			return ctx.Err()
 		}
 	}
@@ -200,16 +201,4 @@ func unwrapCallback(err error) error {
 		return own.err
 	}
 	return err
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
 }

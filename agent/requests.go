@@ -10,6 +10,7 @@ import (
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/agentport"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
 )
@@ -158,10 +159,12 @@ func unanswered(code model.Code, message string) model.AgentAnswerInput {
 // readLog reads a part of a log. If the request says so, it waits up to logWait for output.
 func readLog(ctx context.Context, logs driver.Logs, r model.LogRequest) (driver.LogPart, error) {
 	read := driver.LogRead{Offset: r.Offset, Tail: r.Tail, Limit: max(1, min(r.Limit, model.MaxLogData))}
-	look := firstLook
-	for until := time.Now().Add(logWait); ; look = min(2*look, longestLook) {
+	looks := delay.Backoff{First: firstLook, Max: longestLook}
+	until := time.Now().Add(logWait)
+	for {
 		part, err := readPart(ctx, logs, r, read)
-		if err != nil || len(part.Data) > 0 || part.Ended || !r.Wait || time.Now().After(until) || !sleep(ctx, look, nil) {
+		if err != nil || len(part.Data) > 0 || part.Ended || !r.Wait || time.Now().After(until) ||
+			!delay.Sleep(ctx, looks.Next()) {
 			return part, err
 		}
 		read.Offset = part.Offset // a tail is resolved only once

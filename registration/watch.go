@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/muster-cloud/muster/internal/delay"
 )
 
 // DefaultMaxEntries is the default of MirrorOptions.MaxEntries.
@@ -115,7 +117,7 @@ func (m *Mirror) count(change func(*MirrorCounts)) {
 // Run follows the stream until the context ends. After an interruption it reads the stream from its beginning, and
 // reports only the differences.
 func (m *Mirror) Run(ctx context.Context) error {
-	pause := mirrorPause
+	retry := delay.Backoff{First: mirrorPause, Max: mirrorLongest}
 	for {
 		synced, err := m.session(ctx)
 		if ctx.Err() != nil {
@@ -124,14 +126,11 @@ func (m *Mirror) Run(ctx context.Context) error {
 		m.stream.Kick()
 		m.follow.Lost(err)
 		if synced {
-			pause = mirrorPause
+			retry.Reset()
 		}
-		select {
-		case <-ctx.Done():
+		if !delay.Sleep(ctx, retry.Next()) {
 			return ctx.Err()
-		case <-time.After(pause):
 		}
-		pause = min(2*pause, mirrorLongest)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/keyfile"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registration"
@@ -289,7 +290,7 @@ func (f *foreign) step(ctx context.Context) bool {
 	if len(batch) > 0 {
 		if err := f.d.registry.TakeForeign(ctx, batch); err != nil {
 			f.giveBack(batch)
-			return f.pause(ctx)
+			return delay.Sleep(ctx, time.Second)
 		}
 	}
 	f.mu.Lock()
@@ -319,15 +320,6 @@ func (f *foreign) giveBack(batch []registry.Foreign) {
 		if _, newer := f.news[n.Subject]; !newer {
 			f.news[n.Subject] = n
 		}
-	}
-}
-
-func (f *foreign) pause(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(time.Second):
-		return true
 	}
 }
 

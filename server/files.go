@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/scrub"
 	"github.com/muster-cloud/muster/internal/upload"
 	"github.com/muster-cloud/muster/registry/images"
@@ -39,7 +40,7 @@ func (s *Server) filesEvery() time.Duration {
 
 // scanFiles looks for damage on this server's disk until ctx ends.
 func (s *Server) scanFiles(ctx context.Context) error {
-	for pause(ctx, s.filesEvery()) {
+	for delay.Sleep(ctx, s.filesEvery()) {
 		for _, f := range s.folders {
 			if err := f.Scan(ctx); err != nil && ctx.Err() == nil {
 				s.log.Warn("files could not be checked; retrying", "err", err)
@@ -69,7 +70,7 @@ func (t *term) fetchMissingFiles(ctx context.Context) {
 
 // repairFiles periodically replaces missing files, and records the lost ones, until ctx ends.
 func (t *term) repairFiles(ctx context.Context) error {
-	for pause(ctx, t.filesEvery()) {
+	for delay.Sleep(ctx, t.filesEvery()) {
 		needs := t.neededFiles()
 		if needs == nil {
 			continue

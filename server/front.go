@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
@@ -114,7 +115,7 @@ func (s *Server) serveByLeader(w http.ResponseWriter, r *http.Request, g *quorum
 		if leader, contact, known := otherLeader(g); known && s.forward(contact, w, r, leader) {
 			return
 		}
-		pause(held, forwardAgain)
+		delay.Sleep(held, forwardAgain)
 	}
 	w.Header().Set("Retry-After", "1")
 	writeError(w, g.NoLeader())

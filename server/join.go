@@ -16,6 +16,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/keyfile"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
@@ -125,7 +126,7 @@ func (s *Server) join(ctx context.Context, to auth.Join, begun *quorum.Member) (
 		case first:
 			s.log.Warn("this server has not joined yet; retrying", "err", err)
 		}
-		if !pause(ctx, time.Second) {
+		if !delay.Sleep(ctx, time.Second) {
 			return nil, err
 		}
 	}

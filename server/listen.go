@@ -3,12 +3,12 @@ package server
 import (
 	"errors"
 	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/loopback"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -36,15 +36,10 @@ func listen(address string) (*net.TCPListener, error) {
 // checkKeyless refuses to serve without access keys on an address other than loopback.
 func checkKeyless(o Options) error {
 	host, _, err := net.SplitHostPort(o.Listen) // listen reports invalid addresses
-	if err == nil && o.Keyless && !loopback(host) {
+	if err == nil && o.Keyless && !loopback.IsHost(host) {
 		return model.InvalidField("keyless", "%s is not a loopback address, and without access keys everyone who can connect has full control: remove --keyless, or listen on %s", o.Listen, DefaultListen)
 	}
 	return nil
-}
-
-func loopback(host string) bool {
-	ip := net.ParseIP(host)
-	return strings.EqualFold(host, "localhost") || (ip != nil && ip.IsLoopback())
 }
 
 // cappedListener limits the number of connections, so that the process does not run out of file descriptors. It

@@ -14,6 +14,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/muster-cloud/muster/internal/cors"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/internal/feedcluster"
 	"github.com/muster-cloud/muster/server/internal/quorum"
@@ -131,7 +133,7 @@ func (m *members) watch(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	for m.refresh(); pause(ctx, membersEvery); {
+	for m.refresh(); delay.Sleep(ctx, membersEvery); {
 		m.refresh()
 	}
 	return nil
@@ -194,16 +196,7 @@ func (m *members) decorate(w http.ResponseWriter, r *http.Request) bool {
 	}
 	r.Header.Del("Origin")
 	r.Header.Del("Sec-Fetch-Site")
-	header.Set("Access-Control-Allow-Origin", origin)
-	header.Add("Vary", "Origin")
-	if r.Method != http.MethodOptions {
-		return true
-	}
-	header.Set("Access-Control-Allow-Methods", "GET, POST")
-	header.Set("Access-Control-Allow-Headers", "Authorization, Content-Type")
-	header.Set("Access-Control-Max-Age", "600")
-	w.WriteHeader(http.StatusNoContent)
-	return false
+	return !cors.AllowOrigin(w, r, origin)
 }
 
 func (m *members) metrics() []metric {

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
+	"github.com/muster-cloud/muster/internal/loopback"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/store"
 	"github.com/muster-cloud/muster/server/internal/feedcluster"
@@ -34,7 +36,7 @@ func (s *Server) groupOptions() quorum.Options {
 	g.Needs = s.neededFiles
 	g.MirrorEvery = s.filesEvery()
 	for _, name := range o.hostNames() {
-		if !loopback(name) {
+		if !loopback.IsHost(name) {
 			g.Hosts = append(g.Hosts, net.JoinHostPort(hostOf(name), s.port()))
 		}
 	}
@@ -136,7 +138,7 @@ func (s *Server) runMember(ctx context.Context) error {
 		if lost := r.Err() != nil; err != nil && !lost && ctx.Err() == nil {
 			s.log.Error("this server was elected, but cannot lead", "err", err)
 			r.End()
-			pause(ctx, s.options.Several.ElectionTimeout)
+			delay.Sleep(ctx, s.options.Several.ElectionTimeout)
 		} else {
 			r.End()
 		}
@@ -164,7 +166,7 @@ func (s *Server) lead(ctx context.Context, r *quorum.Leadership) error {
 // followAuthority activates a certificate authority that the leader has stored.
 func (s *Server) followAuthority(ctx context.Context) {
 	var seen uint64
-	for failed := false; pause(ctx, authorityEvery); {
+	for failed := false; delay.Sleep(ctx, authorityEvery); {
 		applied := s.store.Applied()
 		if applied == seen && !failed {
 			continue
@@ -192,7 +194,7 @@ func (t *term) serveAdminKey(w http.ResponseWriter, r *http.Request) {
 
 // fetchAdminKey replaces admin.key, as soon as there is a leader.
 func (s *Server) fetchAdminKey(ctx context.Context, g *quorum.Group) {
-	for pause(ctx, s.options.Several.ElectionTimeout/5) {
+	for delay.Sleep(ctx, s.options.Several.ElectionTimeout/5) {
 		var text string
 		if leader, _ := g.Leader(); leader.ID == "" || g.Call(ctx, leader, adminKeyPath, true, &text) != nil {
 			continue

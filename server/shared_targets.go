@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/backup"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
@@ -65,7 +66,7 @@ func (t *term) watchTargets(ctx context.Context) error {
 	var tested map[quorum.Peer]string
 	var due time.Time
 	markers := map[string]string{} // by flag
-	for len(t.options.backupTargets()) > 0 && pause(ctx, membersEvery) {
+	for len(t.options.backupTargets()) > 0 && delay.Sleep(ctx, membersEvery) {
 		running := t.group.Load().Runs()
 		if maps.Equal(running, tested) && time.Now().Before(due) {
 			continue

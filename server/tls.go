@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/loopback"
 	"github.com/muster-cloud/muster/internal/textfile"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/auth"
@@ -21,12 +22,12 @@ import (
 // servesTLS reports whether other machines connect with TLS.
 func (o Options) servesTLS() bool {
 	host, _, err := net.SplitHostPort(o.Listen)
-	return o.TLS || o.TLSCert != "" || err == nil && !o.Insecure && !loopback(host)
+	return o.TLS || o.TLSCert != "" || err == nil && !o.Insecure && !loopback.IsHost(host)
 }
 
 // InsecureAt returns the address at which other machines connect without TLS, or an empty string if they cannot.
 func (o Options) InsecureAt() string {
-	if host, _, err := net.SplitHostPort(o.Listen); err != nil || !o.Insecure || o.servesTLS() || loopback(host) {
+	if host, _, err := net.SplitHostPort(o.Listen); err != nil || !o.Insecure || o.servesTLS() || loopback.IsHost(host) {
 		return ""
 	}
 	return o.Listen

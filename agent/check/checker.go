@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -88,7 +89,7 @@ func (c *Checker) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for _, s := range c.checks {
 		group.Go(func() error {
-			if !sleep(ctx, time.Until(started.Add(s.check.InitialDelay))) {
+			if !delay.Sleep(ctx, time.Until(started.Add(s.check.InitialDelay))) {
 				return nil
 			}
 			if s.check.Kind == model.TTLCheck {
@@ -131,7 +132,7 @@ func (c *Checker) begin(ctx context.Context, s *state, started time.Time) bool {
 		c.mu.Lock()
 		s.result.Output = o.Output
 		c.mu.Unlock()
-		if !sleep(ctx, pause) {
+		if !delay.Sleep(ctx, pause) {
 			return false
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
-	"time"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -41,7 +41,7 @@ func (p *Probe) Run(ctx context.Context, c model.Check) Outcome {
 	for try := 1; ; try++ {
 		o := p.try(ctx, c)
 		o.Output = model.Storable(o.Output, model.MaxOutputBytes)
-		if o.Status == model.CheckOK || try >= c.Tries || !sleep(ctx, c.Pause) {
+		if o.Status == model.CheckOK || try >= c.Tries || !delay.Sleep(ctx, c.Pause) {
 			return o
 		}
 	}
@@ -101,15 +101,3 @@ func failed(err error) Outcome {
 }
 
 func unknown(why string) Outcome { return Outcome{model.CheckUnknown, why} }
-
-// sleep waits for d; false: ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
-}

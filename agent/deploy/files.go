@@ -15,6 +15,7 @@ import (
 	"github.com/muster-cloud/muster/agent/artifact"
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/agent/proc"
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -52,7 +53,7 @@ func (u *unit) deploy(ctx context.Context, w wanted) (done bool, err error) {
 	defer cancel()
 	stop := u.whenever(work, w, cancel)
 	defer stop()
-	pause := firstFetchPause
+	retry := delay.Backoff{First: firstFetchPause, Max: longestFetchPause}
 	for try := 1; ; try++ {
 		err = u.install(work, w)
 		if work.Err() != nil {
@@ -62,11 +63,8 @@ func (u *unit) deploy(ctx context.Context, w wanted) (done bool, err error) {
 			return true, err
 		}
 		u.tell(w, model.ServiceReportInput{Status: model.ServiceDeploying, Health: u.unsettled(), Reason: "retrying: " + model.Printable(err.Error(), 500)})
-		select {
-		case <-work.Done():
+		if !delay.Sleep(work, retry.Next()) {
 			return false, nil
-		case <-time.After(pause):
-			pause = min(2*pause, longestFetchPause)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/vektah/gqlparser/v2/ast"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/watch"
 )
@@ -107,7 +108,7 @@ func (h *Handler) Shutdown(ctx context.Context) error {
 	for i, c := range conns {
 		c.farewell()
 		if i+1 < len(conns) {
-			pause(ctx, h.options.ShutdownOver/time.Duration(len(conns)))
+			delay.Sleep(ctx, h.options.ShutdownOver/time.Duration(len(conns)))
 		}
 	}
 	go func() {
@@ -136,15 +137,6 @@ func (h *Handler) refuseConnections() []*conn {
 		conns = append(conns, c)
 	}
 	return conns
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }
 
 func (h *Handler) ready() error {

@@ -3,6 +3,8 @@ package transport
 import (
 	"net/http"
 	"slices"
+
+	"github.com/muster-cloud/muster/internal/cors"
 )
 
 // ownPage refuses requests from web pages of origins that are not allowed. Programs send no origin and are accepted.
@@ -21,15 +23,5 @@ func (h *Handler) share(w http.ResponseWriter, r *http.Request) bool {
 	if !slices.Contains(h.options.Origins, origin) {
 		return false
 	}
-	header := w.Header()
-	header.Set("Access-Control-Allow-Origin", origin)
-	header.Add("Vary", "Origin")
-	if r.Method != http.MethodOptions {
-		return false
-	}
-	header.Set("Access-Control-Allow-Methods", "GET, POST")
-	header.Set("Access-Control-Allow-Headers", "Authorization, Content-Type")
-	header.Set("Access-Control-Max-Age", "600")
-	w.WriteHeader(http.StatusNoContent)
-	return true
+	return cors.AllowOrigin(w, r, origin)
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"regexp"
 	"strings"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
 	"github.com/muster-cloud/muster/internal/imageref"
+	"github.com/muster-cloud/muster/internal/loopback"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -130,8 +130,7 @@ func isLoopback(host string) bool {
 	if bare, _, err := net.SplitHostPort(host); err == nil {
 		host = bare
 	}
-	addr, err := netip.ParseAddr(strings.Trim(host, "[]"))
-	return host == "localhost" || err == nil && addr.IsLoopback()
+	return loopback.IsHost(strings.Trim(host, "[]"))
 }
 
 // Verify checks that a registry answers and accepts a login.

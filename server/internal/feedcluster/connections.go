@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/internal/natsd"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
@@ -50,7 +51,7 @@ func (h *Host) accept(listener net.Listener) {
 		conn, err := listener.Accept()
 		if err == nil {
 			h.running.Go(func() { h.relay(conn, h.dialPatiently) })
-		} else if !pause(h.life, retryPause) {
+		} else if !delay.Sleep(h.life, retryPause) {
 			return
 		}
 	}
@@ -247,14 +248,4 @@ func (c *clientConn) Close() error {
 	defer c.host.mu.Unlock()
 	delete(c.host.clients, c)
 	return nil
-}
-
-// pause returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

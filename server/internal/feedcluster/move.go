@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
@@ -34,7 +35,7 @@ func (m *Mover) move(ctx context.Context, to []quorum.Peer) (err error) {
 	}
 	// After an error the database may have either layout. Clients wait until this leader or the next one knows.
 	for err := save(m.life, m.store, next); err != nil; err = save(m.life, m.store, next) {
-		if !pause(m.life, tellEvery) {
+		if !delay.Sleep(m.life, tellEvery) {
 			return err
 		}
 	}
@@ -168,7 +169,7 @@ func (m *Mover) retry(ctx context.Context, hosts []quorum.Peer, try func(context
 		if err == nil {
 			return nil
 		}
-		if !pause(ctx, 4*retryPause) {
+		if !delay.Sleep(ctx, 4*retryPause) {
 			return errors.Join(err, m.problems(hosts))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
@@ -100,15 +101,17 @@ func (m *Mover) Run() {
 	var helpers sync.WaitGroup
 	helpers.Go(m.freeStranded)
 	helpers.Go(func() {
-		for pause(m.life, tellEvery) {
+		for delay.Sleep(m.life, tellEvery) {
 			m.tell()
 		}
 	})
-	for wait, backoff := retryPause, firstBackoff; pause(m.life, wait); {
-		if wait = tellEvery; m.step() != nil {
-			wait, backoff = backoff, min(2*backoff, lastBackoff)
+	retry := delay.Backoff{First: firstBackoff, Max: lastBackoff}
+	for wait := retryPause; delay.Sleep(m.life, wait); {
+		if m.step() != nil {
+			wait = retry.Next()
 		} else {
-			backoff = firstBackoff
+			wait = tellEvery
+			retry.Reset()
 		}
 	}
 	helpers.Wait()
@@ -140,7 +143,7 @@ func (m *Mover) step() error {
 	ctx, cancel := context.WithCancel(m.life)
 	defer cancel()
 	go func() { // the move is obsolete if the votes change again
-		for pause(ctx, tellEvery) && (layout{Hosts: to}).isOn(m.wanted()) {
+		for delay.Sleep(ctx, tellEvery) && (layout{Hosts: to}).isOn(m.wanted()) {
 		}
 		cancel()
 	}()

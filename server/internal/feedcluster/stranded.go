@@ -9,6 +9,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/muster-cloud/muster/internal/delay"
 )
 
 // createRequests matches the requests of clients for consumers that have a name.
@@ -19,7 +21,7 @@ const createRequests = "$JS.API.CONSUMER.CREATE.*.>"
 // NATS can assign a new consumer to a host that has just stopped. The client gets no answer and retries with the same
 // name, which stays assigned to that host. Once the consumer is deleted, the next attempt gets another host.
 func (m *Mover) freeStranded() {
-	for pause(m.life, tellEvery) {
+	for delay.Sleep(m.life, tellEvery) {
 		if current := m.planned().Current; m.lacksHost(current) {
 			if err := m.watchCreations(current); err != nil {
 				m.host.o.Logger.Debug("stranded consumers cannot be found", "err", err)
@@ -50,7 +52,7 @@ func (m *Mover) watchCreations(l layout) error {
 	ctx, cancel := context.WithCancel(m.life)
 	var checks errgroup.Group
 	checks.SetLimit(askAtOnce)
-	for pause(ctx, tellEvery) && m.lacksHost(l) && !s.conn.IsClosed() {
+	for delay.Sleep(ctx, tellEvery) && m.lacksHost(l) && !s.conn.IsClosed() {
 		for range len(requests) {
 			var r server.CreateConsumerRequest
 			err := json.Unmarshal((<-requests).Data, &r)
@@ -74,7 +76,7 @@ func (m *Mover) free(ctx context.Context, s *session, stream, name string) {
 		defer cancel()
 		return s.call(ctx, subject, nil, nil)
 	}
-	if !pause(ctx, askTimeout) { // time to create it
+	if !delay.Sleep(ctx, askTimeout) { // time to create it
 		return
 	}
 	if ask(fmt.Sprintf(server.JSApiStreamInfoT, stream)) != nil {

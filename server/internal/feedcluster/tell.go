@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/server/internal/quorum"
 )
 
@@ -106,7 +107,7 @@ func (m *Mover) askAgain(hosts []quorum.Peer) {
 		a := m.answers[to.ID]
 		return a == nil || a.plan != m.plan.Number
 	}
-	for slices.ContainsFunc(hosts, pending) && pause(m.life, retryPause) {
+	for slices.ContainsFunc(hosts, pending) && delay.Sleep(m.life, retryPause) {
 		m.tell()
 	}
 }
@@ -118,7 +119,7 @@ func (m *Mover) await(ctx context.Context, hosts []quorum.Peer, holds func([]rep
 		if err != nil || len(all) == len(hosts) && (holds == nil || holds(all)) {
 			return err
 		}
-		if m.tell(); !pause(ctx, retryPause) {
+		if m.tell(); !delay.Sleep(ctx, retryPause) {
 			return errors.Join(context.Cause(ctx), m.problems(hosts))
 		}
 	}

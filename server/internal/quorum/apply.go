@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -85,7 +86,7 @@ func (g *Group) applyLog() {
 			g.Logger.Warn("this server cannot apply the replicated log; retrying", "err", err)
 		}
 		p.changed.raise()
-		pause(g.life, retryPause)
+		delay.Sleep(g.life, retryPause)
 	}
 }
 

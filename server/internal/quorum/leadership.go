@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/muster-cloud/muster/internal/delay"
 )
 
 // Leadership is a time in which this server may run the registry.
@@ -147,7 +149,7 @@ func (g *Group) Lead(ctx context.Context) (*Leadership, error) {
 			return r, nil
 		}
 		if r.End(); g.raft.State() == raft.Leader {
-			pause(ctx, g.Timeout/5)
+			delay.Sleep(ctx, g.Timeout/5)
 		}
 	}
 	return nil, errors.Join(ctx.Err(), context.Cause(g.life))
@@ -222,7 +224,7 @@ func (r *Leadership) heirs() []standing {
 
 // manage does the work of a leader until its leadership ends.
 func (g *Group) manage(r *Leadership) {
-	for g.spreadFiles(r); pause(r, g.Timeout/2); g.spreadFiles(r) {
+	for g.spreadFiles(r); delay.Sleep(r, g.Timeout/2); g.spreadFiles(r) {
 		if len(g.successors(true)) > 0 {
 			r.End()
 			return

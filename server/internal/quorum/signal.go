@@ -3,7 +3,6 @@ package quorum
 import (
 	"context"
 	"sync"
-	"time"
 )
 
 // signal wakes all goroutines that wait for a condition. The zero value works.
@@ -42,15 +41,5 @@ func (s *signal) await(ctx context.Context, holds func() bool) bool {
 		case <-ctx.Done():
 			return false
 		}
-	}
-}
-
-// pause returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

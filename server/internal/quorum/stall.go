@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"time"
+
+	"github.com/muster-cloud/muster/internal/delay"
 )
 
 // stallFactor is the number of election timeouts after which a write counts as hanging.
@@ -14,7 +16,7 @@ var errStalled = errors.New("its disk does not respond")
 // watchDisk tests the disk of a leader until its leadership ends. Raft sends heartbeats even while its writes hang, and
 // cannot hand over then. So a leader whose disk hangs closes its streams, and the others elect a new one.
 func (g *Group) watchDisk(r *Leadership) {
-	for pause(r, g.Timeout/2) {
+	for delay.Sleep(r, g.Timeout/2) {
 		done := make(chan struct{})
 		go func() { // not waited for, because it may never end
 			defer close(done)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/muster-cloud/muster/internal/delay"
 )
 
 // status is the answer of a member to a poll. Fields are only ever added, because versions differ.
@@ -127,7 +129,7 @@ const electionLimit = 5
 // survey polls the other members: five times per timeout while this one leads or knows no leader, otherwise once.
 func (g *Group) survey() {
 	var logged context.Context // the last time without a leader that is in the log
-	for tick := 0; pause(g.life, g.Timeout/5); tick++ {
+	for tick := 0; delay.Sleep(g.life, g.Timeout/5); tick++ {
 		leader, contact := g.Leader()
 		if leader.ID == "" || leader.ID == g.self.ID || tick%5 == 0 {
 			g.askAll()

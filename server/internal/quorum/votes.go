@@ -1,12 +1,12 @@
 package quorum
 
 import (
-	"net"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/muster-cloud/muster/internal/loopback"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -58,7 +58,7 @@ func CheckNew(peers []Peer, p Peer) error {
 			return model.Errorf(model.AlreadyExists,
 				"the name %s belongs to the server at %s: if this machine replaces it, run muster server remove %s "+
 					"first; if not, give this one another --server-name", name, other.Address, name)
-		case isLoopback(other.Address) != isLoopback(p.Address):
+		case loopback.IsHostPort(other.Address) != loopback.IsHostPort(p.Address):
 			return model.Errorf(model.Conflict, "%s is known as %s and this server as %s, and other machines do not "+
 				"reach a loopback address: join by another address, or set --advertise", name, other.Address, p.Address)
 		case other.Address == p.Address:
@@ -72,11 +72,6 @@ func CheckNew(peers []Peer, p Peer) error {
 			"the cluster has %d servers, which is the limit: remove one with muster server remove", mostMembers)
 	}
 	return nil
-}
-
-func isLoopback(address string) bool {
-	host, _, _ := net.SplitHostPort(address)
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
 // Add makes a server a member without a vote. It returns what that server must store.

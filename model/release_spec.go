@@ -123,7 +123,7 @@ func (in DeployServiceInput) withDefaults() DeployServiceInput {
 }
 
 // SameReplicas reports whether two releases run equal replicas, so that one needs no rollout after the other. Every
-// field counts, except for those that replicaFields clears.
+// field counts, unless replicaFields clears it.
 func (r *Release) SameReplicas(other *Release) bool {
 	return bytes.Equal(r.replicaFields(), other.replicaFields()) && maps.Equal(r.Env, other.Env)
 }

@@ -8,7 +8,7 @@ const MaxStopGrace = time.Hour
 // Runtime has settings of a service or an app that its node applies. The struct travels whole from the input to the
 // agent, and a change of any field replaces the replicas of an app.
 //
-// Every field is a pointer, a slice or a map; nil means the default. The tag "feature" names the feature that an agent
+// Every field is a pointer or a slice; nil means the default. The tag "feature" names the feature that an agent
 // needs for the field. The tag "of" is "instance" for a field that applies only to a new instance.
 type Runtime struct {
 	// StopGrace is the time between the stop signal and the kill; nil: the agent's --stop-grace.

@@ -36,7 +36,7 @@ func (r Runtime) checkExistingInstance(id InstanceID) error {
 	return nil
 }
 
-// withoutEmpty returns the settings with nil for empty lists and maps, which mean the same to a node.
+// withoutEmpty returns the settings with nil for empty lists, which mean the same to a node.
 func (r Runtime) withoutEmpty() Runtime {
 	for _, value := range reflect.ValueOf(&r).Elem().Fields() {
 		if !isSet(value) {

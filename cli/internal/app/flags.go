@@ -142,6 +142,7 @@ func (d *appFlags) files(in *model.DeployAppInput, inFile string) error {
 	set(f, "user", &in.User, s.User)
 	set(f, "dir", &in.Dir, s.Dir)
 	set(f, "stop-signal", &in.StopSignal, s.StopSignal)
+	s.Runtime.ApplyTo(&in.Runtime)
 	in.Entrypoint = s.Launch.EntrypointOr(f, in.Entrypoint)
 	var files model.DeployServiceInput
 	if in.DeployURL != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/cli/internal/service"
+	"github.com/muster-cloud/muster/cli/internal/spec"
 	"github.com/muster-cloud/muster/cli/internal/volume"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/phrase"
@@ -198,7 +199,7 @@ func releaseFields(r *client.Release) []string {
 		publish = strings.TrimPrefix(
 			p.Address+":"+cmp.Or(output.FormatPositive(p.Port), "any")+"/"+strings.ToLower(string(p.Protocol)), ":")
 	}
-	return []string{
+	return append([]string{
 		"image", s.Image, "image digest", r.ImageDigest, "files from", s.DeployURL,
 		"command", output.QuoteCommand(s.Command),
 		"before deploy", output.QuoteCommand(r.BeforeDeploy), "environment", strings.Join(r.EnvNames, ", "),
@@ -213,7 +214,7 @@ func releaseFields(r *client.Release) []string {
 		"restart", service.FormatRestart(&client.Service{Restart: s.Restart}),
 		"registers", service.FormatRegistrations(s.RegisterWhenStable),
 		"stable after", output.FormatDuration(s.StableFor), "drains for", output.FormatDuration(s.DrainFor),
-	}
+	}, spec.FormatRuntime(s.Runtime)...)
 }
 
 func printReplicas(cli *kit.CLI, w io.Writer, services []*client.Service) {

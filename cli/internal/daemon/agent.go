@@ -134,7 +134,8 @@ func nodeFlags(f *pflag.FlagSet, flags *agentFlags) {
 		"Linux capability that no instance started from now on gets, a `NAME` such as SYS_ADMIN; may be repeated")
 	f.StringSliceVar(&flags.hostPaths, "allow-host-path", nil,
 		"`PATH` on this machine that instances may use as a volume, subdirectories included; may be repeated")
-	f.DurationVar(&flags.grace, "stop-grace", 10*time.Second, "time that a stopping instance gets before it is killed")
+	f.DurationVar(&flags.grace, "stop-grace", 10*time.Second,
+		"time that a stopping instance or service gets before it is killed, unless the service sets its own")
 	f.BoolVar(&flags.nodeRoutes, "node-routes", true,
 		"add routes to instances on nodes in the same network as this one; false: you manage these routes")
 	f.BoolVar(&flags.masquerade, "masquerade", true,

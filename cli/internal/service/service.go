@@ -14,6 +14,7 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/inspect"
 	"github.com/muster-cloud/muster/cli/internal/kit"
 	"github.com/muster-cloud/muster/cli/internal/output"
+	"github.com/muster-cloud/muster/cli/internal/spec"
 	"github.com/muster-cloud/muster/client"
 	"github.com/muster-cloud/muster/internal/phrase"
 	"github.com/muster-cloud/muster/model"
@@ -223,6 +224,10 @@ func printService(cli *kit.CLI, w io.Writer, s *client.Service) {
 		"files from", s.DeployURL, "sha256", s.SHA256, "command", output.QuoteCommand(s.Command),
 		"environment", strings.Join(s.EnvNames, ", "),
 		"stop signal", s.StopSignal,
+	)
+	shown = append(shown, spec.FormatRuntime(s.Runtime)...)
+	shown = append(
+		shown,
 		"user", s.User, "directory", s.Dir, "restart", FormatRestart(s), "restarts", strconv.Itoa(s.Restarts),
 		"generation", strconv.FormatInt(s.Generation, 10), "pid", output.FormatOptionalInt(s.PID),
 		"exit code", output.FormatOptionalInt(s.ExitCode),

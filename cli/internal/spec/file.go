@@ -117,7 +117,7 @@ func InputFileRules() map[string]yamlfile.Field {
 	none := yamlfile.Field{Nullable: true}
 	size := yamlfile.Enum(InstanceTypes()...)
 	size.Nullable = true
-	return map[string]yamlfile.Field{
+	return withRuntimeRules(map[string]yamlfile.Field{
 		"instanceId": none, "nodeId": none, "deployUrl": none, "sha256": none, "requestId": none, "queueTimeout": none,
 
 		"type":        size,
@@ -157,7 +157,7 @@ func InputFileRules() map[string]yamlfile.Field {
 
 		"registerWhenStable.port": {Example: "8080"},
 		"registerWhenStable.ttl":  {Example: "30s", Parse: parsedBy(readFileTTL)},
-	}
+	})
 }
 
 // parsedBy adapts a parser to yamlfile.Field.

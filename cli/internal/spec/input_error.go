@@ -72,6 +72,10 @@ func FlagOfField(field string) (flag, below string) {
 		"beforeBackup": "--before-backup", "afterBackup": "--after-backup", "verifyEvery": "--verify-every",
 		"skipImageCheck": "--skip-image-check", "requireReachable": "--require-reachable",
 	}
+	for _, s := range runtimeSettings() {
+		flags[s.field] = "--" + s.flag
+	}
+	field = strings.TrimPrefix(field, "runtime.")
 	if flag, ok := flags[field]; ok {
 		return flag, ""
 	}
@@ -123,7 +127,7 @@ func (o *InputOrigin) setByFlag(key, flag string) bool {
 	return o.Flags.Changed(strings.TrimPrefix(flag, "--"))
 }
 
-// The forms in which the validation of package muster repeats a value.
+// The forms in which the validation of package model repeats a value.
 var (
 	leadingValue   = regexp.MustCompile(`^("(\\.|[^"\\])*"|-?\d\S*) `)
 	characterValue = regexp.MustCompile(`cannot have '.+' there`)

@@ -32,6 +32,7 @@ type ServiceFlags struct {
 
 	StopSignal     string
 	SkipImageCheck bool
+	Runtime        RuntimeFlags
 }
 
 // Declare adds the flags to f.
@@ -61,6 +62,7 @@ func (d *ServiceFlags) Declare(f *pflag.FlagSet) {
 	f.StringVar(&d.StopSignal, "stop-signal", "",
 		"`SIGNAL` that asks the service to end; if unset, the image's, or TERM")
 	f.BoolVar(&d.SkipImageCheck, "skip-image-check", false, "ignore the health check of the image")
+	d.Runtime.Declare(f)
 	d.ExposeFlags.Declare(f)
 }
 
@@ -99,6 +101,7 @@ func (d *ServiceFlags) BuildInput(
 		in.Command = command
 	}
 	d.program(&in)
+	d.Runtime.ApplyTo(&in.Runtime)
 	if f.Changed("upload") && d.Upload == "" {
 		return in, exit.UsageError(
 			"--upload is empty; give a directory, a tar file, an executable, or - for standard input")

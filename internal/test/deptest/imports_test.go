@@ -21,7 +21,7 @@ type layer struct {
 }
 
 // house lists the specific rows before the general ones; arrows point down.
-var house = append(areaLayers(), []layer{
+var house = slices.Concat(areaLayers(), commandLayers(), []layer{
 	{".", []string{"model"}, "only aliases, for programs outside"},
 	{"model", []string{"internal/units", "internal/imageref"}, "the vocabulary needs only parsers, so that everything can stand on it"},
 	{"archive", nil, "what an image is on its way: all who read one check the same"},
@@ -60,7 +60,6 @@ var house = append(areaLayers(), []layer{
 	{"cli/sim", []string{"model", "client", "agent", "agent/hollow"}, "a load on a server comes over the network, like every other"},
 	{"cli/machine", []string{"model", "examples/systemd"}, "it carries the program and its units to another machine, and knows nothing of either"},
 	{"cli/doctor", []string{"model", "client", "agent/...", "internal/distro"}, "it asks the packages whose needs it checks"},
-	{"cli", []string{"model", "archive", "keyfile", "local", "client", "client/operations", "registry/auth", "registration", "server", "agent", "agent/...", "cli/render", "cli/sim", "cli/doctor", "cli/machine", "internal/backup", "cli/internal/envfile", "internal/naming", "internal/phrase", "internal/textfile", "internal/units", "internal/upload", "cli/internal/yamlfile", "internal/imageref", "internal/distro", "internal/agentport", "cli/internal/buildversion"}, "commands hand over to the package that does it"},
 	{"cmd/muster", []string{"cli"}, "main hands over"},
 	{"examples/systemd", nil, "only files"},
 	{"internal/keepalive", nil, "both ends of a connection tell a dead peer in the same way"},
@@ -90,7 +89,7 @@ var house = append(areaLayers(), []layer{
 	{"internal/volumedir", []string{"model", "internal/replace"}, "it stores ids with directories, and knows neither the server nor instances"},
 	{"internal/test/runner", []string{"internal/test/load", "internal/test/program"}, "it sets the variables that tests read"},
 	{"internal/...", nil, "tools of the repository"},
-}...)
+})
 
 // areaLayers returns the rows of the registry's areas: each may import only the areas before it.
 func areaLayers() (rows []layer) {
@@ -106,6 +105,29 @@ func areaLayers() (rows []layer) {
 	}
 	return append(rows, layer{"registry", below, "the use cases know their parts, but no technology"})
 }
+
+// commandLayers returns the rows of the command line: each package may import only those before it.
+func commandLayers() (rows []layer) {
+	below := []string{
+		"model", "archive", "keyfile", "local", "client", "client/operations", "registry/auth", "registration", "agent/...",
+		"cli/render", "cli/sim", "cli/doctor", "cli/machine",
+		"cli/internal/buildversion", "cli/internal/envfile", "cli/internal/yamlfile",
+		"internal/backup", "internal/naming", "internal/phrase", "internal/textfile", "internal/units", "internal/upload",
+		"internal/imageref", "internal/distro", "internal/agentport",
+	}
+	for name := range strings.FieldsSeq(`output exit flagvalue kit help spec access image discovery volume inspect
+		instance service app node cluster daemon`) {
+		if name == "cluster" { // the commands before it reach the cluster only through the client
+			below = append(below, "server", "agent")
+		}
+		rows = append(rows, layer{"cli/internal/" + name, slices.Clone(below), "commands use only the packages before them"})
+		below = append(below, "cli/internal/"+name)
+	}
+	return append(rows, layer{"cli", below, "it only assembles the commands"})
+}
+
+// anywhere lists the packages of a few lines that every other may import.
+var anywhere = []string{"internal/delay", "internal/loopback", "internal/cors", "agent/internal/workers"}
 
 // ban forbids what a package reaches, however many imports away.
 type ban struct {
@@ -179,7 +201,7 @@ func TestImports_PointDown(t *testing.T) {
 			continue
 		}
 		for path := range p.Imports {
-			if isOurs(path) && !anyMatches(house[row].may, relative(path)) {
+			if isOurs(path) && !anyMatches(house[row].may, relative(path)) && !slices.Contains(anywhere, relative(path)) {
 				t.Errorf("%s imports %s, but %s", name, relative(path), house[row].reason)
 			}
 		}

@@ -36,7 +36,7 @@ func (j *journey) deployProjects() {
 	j.muster("image", "import", "postgres", postgresLayout(j.t))
 	j.muster("image", "import", "guestbook", guestbookLayout(j.t))
 	for _, p := range j.projects() {
-		j.muster("deploy", p.db, "--image", "postgres", "--publish", p.dbPort, "--stable-for", "1s")
+		j.muster("deploy", p.db, "--image", "postgres", "--publish", p.dbPort, "--stable-for", "1s", "--stop-grace", "1m")
 	}
 	for _, p := range j.projects() {
 		j.awaitApp(p.db, model.AppRunning)
@@ -130,6 +130,7 @@ func (j *journey) loseSecondHost() {
 	says(j.t, why, "muster app recover "+p.db)
 	p.visitors.forgetAfter(p.backedUp)
 	says(j.t, j.muster("app", "recover", p.db), "the data is as of")
+	says(j.t, j.muster("app", "show", p.db), "stop grace")
 	j.muster("node", "remove", j.second.name)
 	j.muster("deploy", p.web, "--env", "DB="+j.databaseAddress(p), "--wait")
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -220,7 +220,8 @@ func (l *logReader) step(ctx context.Context, i *model.Instance) (more bool, err
 		return false, model.Errorf(model.Unavailable,
 			"the agent on the node of %s cannot read the log: %s", i.ID, answer.Message)
 	case len(answer.Data) == 0:
-		return l.in.Follow, controller.Sleep(ctx, logPause)
+		delay.Sleep(ctx, logPause)
+		return l.in.Follow, ctx.Err()
 	}
 	if err := l.deliver(ctx, answer); err != nil {
 		return false, err
@@ -294,7 +295,8 @@ func (l *logReader) deliver(ctx context.Context, answer *model.AgentAnswerInput)
 		if !l.partial {
 			l.partial = true
 			l.place.Offset = answer.Offset
-			return controller.Sleep(ctx, logPause)
+			delay.Sleep(ctx, logPause)
+			return ctx.Err()
 		}
 		data = answer.Data // the rest of the character did not arrive
 	}

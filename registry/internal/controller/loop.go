@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/registry/watch"
 )
 
@@ -42,21 +43,11 @@ func (l Loop) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 		case <-changed:
-			_ = Sleep(ctx, max(changePause, rest))
+			delay.Sleep(ctx, max(changePause, rest))
 		case <-l.Wake:
-			_ = Sleep(ctx, max(wakePause, rest))
+			delay.Sleep(ctx, max(wakePause, rest))
 		case <-time.After(next):
 		}
 	}
 	return nil
-}
-
-// Sleep waits.
-func Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

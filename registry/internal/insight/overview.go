@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/explain"
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
@@ -97,7 +97,7 @@ func (r *Registry) Overview(ctx context.Context, after *model.Cursor, yield func
 		return err
 	}
 	for {
-		if controller.Sleep(ctx, time.Until(s.at.Add(s.rest))) != nil {
+		if !delay.Sleep(ctx, time.Until(s.at.Add(s.rest))) {
 			return nil
 		}
 		if changed := r.Hub.Changed(); r.Hub.Head() == o.cursor.Position {

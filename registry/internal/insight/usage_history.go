@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/muster-cloud/muster/internal/delay"
 	"github.com/muster-cloud/muster/model"
-	"github.com/muster-cloud/muster/registry/internal/controller"
 	"github.com/muster-cloud/muster/registry/internal/core"
 	"github.com/muster-cloud/muster/registry/internal/series"
 )
@@ -20,7 +20,7 @@ type usageHistories struct {
 
 // sampleUsage adds what the agents last reported to the histories, at each step until ctx ends.
 func (r *Registry) sampleUsage(ctx context.Context) error {
-	for controller.Sleep(ctx, time.Until(time.Now().Truncate(series.Step).Add(series.Step*11/10))) == nil {
+	for delay.Sleep(ctx, time.Until(time.Now().Truncate(series.Step).Add(series.Step*11/10))) {
 		r.sample()
 	}
 	return nil

@@ -23,27 +23,6 @@ export type Scalars = {
   Bytes: { input: string; output: string };
 };
 
-export type Role = 'VIEWER' | 'OPERATOR' | 'ADMIN' | 'NODE' | 'REGISTRAR';
-
-export type Access =
-  'ANY_KEY' | 'VIEWER' | 'OPERATOR' | 'ADMIN' | 'NODE' | 'REGISTRAR' | 'REGISTRAR_OR_VIEWER' | 'JOIN_TOKEN';
-
-export type ErrorCode =
-  | 'INVALID'
-  | 'UNAUTHENTICATED'
-  | 'FORBIDDEN'
-  | 'NOT_FOUND'
-  | 'UNKNOWN_NODE'
-  | 'ALREADY_EXISTS'
-  | 'DUPLICATE_IDENTITY'
-  | 'SUPERSEDED'
-  | 'CONFLICT'
-  | 'NO_CAPACITY'
-  | 'LIMIT'
-  | 'UNAVAILABLE'
-  | 'COMPACTED'
-  | 'INTERNAL';
-
 export type NodeRole = 'COMPUTE' | 'SERVICE' | 'STORAGE';
 
 export type NodeStatus = 'HEALTHY' | 'UNHEALTHY' | 'PRUNED' | 'REMOVED';
@@ -54,6 +33,96 @@ export type NodeFilter = {
   schedulable?: InputMaybe<Scalars['Boolean']['input']>;
   labels?: InputMaybe<Scalars['Map']['input']>;
 };
+
+export type RegisterNodeInput = {
+  id: Scalars['ID']['input'];
+  uid?: InputMaybe<Scalars['ID']['input']>;
+  birthToken?: InputMaybe<Scalars['String']['input']>;
+  hostname: Scalars['String']['input'];
+  addr: Scalars['String']['input'];
+  port: Scalars['Int']['input'];
+  secure?: InputMaybe<Scalars['Boolean']['input']>;
+  role?: InputMaybe<NodeRole>;
+  cpuCount: Scalars['Int']['input'];
+  memoryMb: Scalars['Int']['input'];
+  labels?: InputMaybe<Scalars['Map']['input']>;
+  incarnation: Scalars['Int64']['input'];
+  version?: InputMaybe<Scalars['String']['input']>;
+  bootId?: InputMaybe<Scalars['String']['input']>;
+  images?: InputMaybe<Array<Scalars['String']['input']>>;
+  volumes?: InputMaybe<Array<Scalars['String']['input']>>;
+  hostPaths?: InputMaybe<Array<Scalars['String']['input']>>;
+  diskLimits?: InputMaybe<Scalars['Boolean']['input']>;
+  features?: InputMaybe<Array<Scalars['String']['input']>>;
+  epoch?: InputMaybe<Scalars['String']['input']>;
+  appliedRevision?: InputMaybe<Scalars['Int64']['input']>;
+  instances?: InputMaybe<Array<InstanceReportInput>>;
+  volumeDirectories?: InputMaybe<Array<VolumeDirectoryInput>>;
+};
+
+export type HeartbeatInput = {
+  uid: Scalars['ID']['input'];
+  incarnation: Scalars['Int64']['input'];
+  sentAt?: InputMaybe<Scalars['Time']['input']>;
+  usage?: InputMaybe<UsageInput>;
+  conditions?: InputMaybe<Array<NodeConditionInput>>;
+  stopping?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type NodeConditionInput = {
+  code: Scalars['String']['input'];
+  message: Scalars['String']['input'];
+  fix?: InputMaybe<Scalars['String']['input']>;
+  object?: InputMaybe<Scalars['String']['input']>;
+  notice?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type UsageInput = {
+  cpuPercent: Scalars['Float']['input'];
+  memoryMb: Scalars['Int']['input'];
+  machines: Array<MachineUsageInput>;
+};
+
+export type MachineUsageInput = {
+  machine: Scalars['String']['input'];
+  cpuPercent: Scalars['Float']['input'];
+  memoryMb: Scalars['Int']['input'];
+  memoryPeakMb?: InputMaybe<Scalars['Int']['input']>;
+  diskMb?: InputMaybe<Scalars['Int']['input']>;
+  diskAt?: InputMaybe<Scalars['Time']['input']>;
+};
+
+export type CordonNodeInput = {
+  id: Scalars['ID']['input'];
+  reason?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type UncordonNodeInput = {
+  id: Scalars['ID']['input'];
+};
+
+export type DrainNodeInput = {
+  id: Scalars['ID']['input'];
+  deadline?: InputMaybe<Scalars['Duration']['input']>;
+  reason?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type LabelNodeInput = {
+  id: Scalars['ID']['input'];
+  set?: InputMaybe<Scalars['Map']['input']>;
+  remove?: InputMaybe<Array<Scalars['String']['input']>>;
+};
+
+export type RemoveNodeInput = {
+  id: Scalars['ID']['input'];
+  moveReplicas?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type ForgetNodeInput = {
+  id: Scalars['ID']['input'];
+};
+
+export type MoveAction = 'MOVE' | 'STOP_FIRST' | 'STAY';
 
 export type InstanceType = 'NANO' | 'MICRO' | 'SMALL' | 'MEDIUM' | 'LARGE';
 
@@ -79,16 +148,50 @@ export type InstanceFilter = {
   labels?: InputMaybe<Scalars['Map']['input']>;
 };
 
-export type ChangeKind =
-  'NODE' | 'INSTANCE' | 'CLUSTER' | 'SERVICE' | 'REGISTRATION' | 'IMAGE' | 'APP' | 'RELEASE' | 'VOLUME' | 'VOLUME_JOB';
+export type LabelInstanceInput = {
+  id: Scalars['ID']['input'];
+  set?: InputMaybe<Scalars['Map']['input']>;
+  remove?: InputMaybe<Array<Scalars['String']['input']>>;
+};
 
-export type EventType = 'PRESENT' | 'SYNCED' | 'CHANGE' | 'PROGRESS';
-
-export type HealthFilter = {
-  kinds?: InputMaybe<Array<ChangeKind>>;
+export type LaunchInstanceInput = {
+  type?: InputMaybe<InstanceType>;
+  cpuLimit?: InputMaybe<Scalars['Int']['input']>;
+  memLimitMb?: InputMaybe<Scalars['Int']['input']>;
+  name?: InputMaybe<Scalars['String']['input']>;
+  image?: InputMaybe<Scalars['String']['input']>;
+  command?: InputMaybe<Array<Scalars['String']['input']>>;
+  env?: InputMaybe<Scalars['Map']['input']>;
+  labels?: InputMaybe<Scalars['Map']['input']>;
+  nodeSelector?: InputMaybe<Scalars['Map']['input']>;
+  volumes?: InputMaybe<Array<VolumeMountInput>>;
+  diskLimitMb?: InputMaybe<Scalars['Int']['input']>;
   nodeId?: InputMaybe<Scalars['ID']['input']>;
-  instanceId?: InputMaybe<Scalars['ID']['input']>;
-  serviceId?: InputMaybe<Scalars['ID']['input']>;
+  queue?: InputMaybe<Scalars['Boolean']['input']>;
+  queueTimeout?: InputMaybe<Scalars['Duration']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+  entrypoint?: InputMaybe<Array<Scalars['String']['input']>>;
+  capabilities?: InputMaybe<Array<Scalars['String']['input']>>;
+};
+
+export type StartInstanceInput = {
+  id: Scalars['ID']['input'];
+};
+
+export type StopInstanceInput = {
+  id: Scalars['ID']['input'];
+};
+
+export type RestartInstanceInput = {
+  id: Scalars['ID']['input'];
+};
+
+export type AdoptInstanceInput = {
+  id: Scalars['ID']['input'];
+};
+
+export type TerminateInstanceInput = {
+  id: Scalars['ID']['input'];
 };
 
 export type ServiceStatus =
@@ -149,6 +252,10 @@ export type RestartPolicyInput = {
   onCheck?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
+export type RuntimeInput = {
+  stopGrace?: InputMaybe<Scalars['Duration']['input']>;
+};
+
 export type RegistrationSpecInput = {
   cluster: Scalars['String']['input'];
   protocol: Scalars['String']['input'];
@@ -200,6 +307,7 @@ export type DeployServiceInput = {
   capabilities?: InputMaybe<Array<Scalars['String']['input']>>;
   stopSignal?: InputMaybe<Scalars['String']['input']>;
   skipImageCheck?: InputMaybe<Scalars['Boolean']['input']>;
+  runtime?: InputMaybe<RuntimeInput>;
 };
 
 export type RegisterServiceInput = {
@@ -235,6 +343,18 @@ export type ReportCheckInput = {
   check: Scalars['String']['input'];
   status: CheckStatus;
   output?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type ChangeKind =
+  'NODE' | 'INSTANCE' | 'CLUSTER' | 'SERVICE' | 'REGISTRATION' | 'IMAGE' | 'APP' | 'RELEASE' | 'VOLUME' | 'VOLUME_JOB';
+
+export type EventType = 'PRESENT' | 'SYNCED' | 'CHANGE' | 'PROGRESS';
+
+export type HealthFilter = {
+  kinds?: InputMaybe<Array<ChangeKind>>;
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+  instanceId?: InputMaybe<Scalars['ID']['input']>;
+  serviceId?: InputMaybe<Scalars['ID']['input']>;
 };
 
 export type AppStatus =
@@ -299,6 +419,7 @@ export type DeployAppInput = {
   requestId?: InputMaybe<Scalars['String']['input']>;
   temporaryVolumes?: InputMaybe<Array<Scalars['String']['input']>>;
   acknowledge?: InputMaybe<Array<Scalars['String']['input']>>;
+  runtime?: InputMaybe<RuntimeInput>;
 };
 
 export type PlacementAction = 'KEEP' | 'START' | 'REPLACE' | 'STOP_FIRST' | 'REMOVE' | 'WAIT';
@@ -393,6 +514,10 @@ export type LogoutRegistryInput = {
   host: Scalars['String']['input'];
 };
 
+export type RemoveImageInput = {
+  name: Scalars['String']['input'];
+};
+
 export type VolumeMountInput = {
   name?: InputMaybe<Scalars['String']['input']>;
   hostPath?: InputMaybe<Scalars['String']['input']>;
@@ -410,16 +535,55 @@ export type RemoveVolumeInput = {
 export type AcceptVolumeInput = {
   name: Scalars['String']['input'];
   nodeId?: InputMaybe<Scalars['ID']['input']>;
+  empty?: Scalars['Boolean']['input'];
 };
 
 export type VolumeStatus = 'PRESENT' | 'MISSING' | 'REPLACED';
 
-export type VolumeDirectoryInput = {
+export type BackUpVolumeInput = {
   name: Scalars['String']['input'];
-  id: Scalars['String']['input'];
-  empty: Scalars['Boolean']['input'];
-  size?: InputMaybe<Scalars['Int64']['input']>;
 };
+
+export type RestoreVolumeInput = {
+  name: Scalars['String']['input'];
+  backup?: InputMaybe<Scalars['String']['input']>;
+  as?: InputMaybe<Scalars['String']['input']>;
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+  alone?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type ScanVolumeBackupsInput = {
+  name: Scalars['String']['input'];
+};
+
+export type CancelVolumeJobInput = {
+  id: Scalars['ID']['input'];
+};
+
+export type ScheduleVolumeBackupsInput = {
+  name: Scalars['String']['input'];
+  every: Scalars['Duration']['input'];
+};
+
+export type RecoverAppInput = {
+  id: Scalars['ID']['input'];
+  backup?: InputMaybe<Scalars['String']['input']>;
+  nodeId?: InputMaybe<Scalars['ID']['input']>;
+  empty?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type SetVolumeBackupKeyInput = {
+  key?: InputMaybe<Scalars['String']['input']>;
+  replace?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type RevealVolumeBackupKeyInput = {
+  reason?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type VolumeJobKind = 'BACKUP' | 'RESTORE' | 'VERIFY' | 'SCAN' | 'SET_ASIDE';
+
+export type VolumeJobStatus = 'WAITING' | 'RUNNING' | 'SUCCEEDED' | 'FAILED';
 
 export type HealthStatus = 'HEALTHY' | 'DEGRADED';
 
@@ -443,62 +607,111 @@ export type ConditionName =
 
 export type ConditionStatus = 'HOLDS' | 'CLEAR';
 
-export type RegisterNodeInput = {
+export type ReleaseBrakeInput = {
+  reason?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type ServerRole = 'LEADER' | 'FOLLOWER' | 'COPY' | 'VOTE_ONLY';
+
+export type ServerStatus = 'CURRENT' | 'BEHIND' | 'FAILING' | 'UNREACHABLE';
+
+export type RemoveServerInput = {
+  name: Scalars['String']['input'];
+};
+
+export type Severity = 'OK' | 'IDLE' | 'BUSY' | 'WARNING' | 'CRITICAL';
+
+export type Moment = {
+  cursor?: InputMaybe<Scalars['Cursor']['input']>;
+  time?: InputMaybe<Scalars['Time']['input']>;
+};
+
+export type DifferenceKind = 'ADDED' | 'CHANGED' | 'DELETED';
+
+export type TimelineFilter = {
+  changes?: InputMaybe<Scalars['Boolean']['input']>;
+  audit?: InputMaybe<Scalars['Boolean']['input']>;
+  kinds?: InputMaybe<Array<ChangeKind>>;
+  objectId?: InputMaybe<Scalars['ID']['input']>;
+  text?: InputMaybe<Scalars['String']['input']>;
+  since?: InputMaybe<Scalars['Time']['input']>;
+  until?: InputMaybe<Scalars['Time']['input']>;
+};
+
+export type Role = 'VIEWER' | 'OPERATOR' | 'ADMIN' | 'NODE' | 'REGISTRAR';
+
+export type Access =
+  'ANY_KEY' | 'VIEWER' | 'OPERATOR' | 'ADMIN' | 'NODE' | 'REGISTRAR' | 'REGISTRAR_OR_VIEWER' | 'JOIN_TOKEN';
+
+export type KeyStatus = 'ACTIVE' | 'EXPIRED' | 'REVOKED';
+
+export type KeyScopeInput = {
+  nodes?: InputMaybe<Array<Scalars['String']['input']>>;
+  clusters?: InputMaybe<Array<Scalars['String']['input']>>;
+  services?: InputMaybe<Array<Scalars['String']['input']>>;
+};
+
+export type CreateAccessKeyInput = {
+  name: Scalars['String']['input'];
+  role: Role;
+  scope?: InputMaybe<KeyScopeInput>;
+  expiresAt?: InputMaybe<Scalars['Time']['input']>;
+  requestId?: InputMaybe<Scalars['String']['input']>;
+};
+
+export type RevokeAccessKeyInput = {
   id: Scalars['ID']['input'];
-  uid?: InputMaybe<Scalars['ID']['input']>;
-  birthToken?: InputMaybe<Scalars['String']['input']>;
-  hostname: Scalars['String']['input'];
-  addr: Scalars['String']['input'];
-  port: Scalars['Int']['input'];
-  secure?: InputMaybe<Scalars['Boolean']['input']>;
+};
+
+export type RotateAccessKeyInput = {
+  id: Scalars['ID']['input'];
+  overlap?: InputMaybe<Scalars['Duration']['input']>;
+};
+
+export type CreateJoinTokenInput = {
+  ttl?: InputMaybe<Scalars['Duration']['input']>;
+  uses?: InputMaybe<Scalars['Int']['input']>;
   role?: InputMaybe<NodeRole>;
-  cpuCount: Scalars['Int']['input'];
-  memoryMb: Scalars['Int']['input'];
   labels?: InputMaybe<Scalars['Map']['input']>;
-  incarnation: Scalars['Int64']['input'];
-  version?: InputMaybe<Scalars['String']['input']>;
-  bootId?: InputMaybe<Scalars['String']['input']>;
-  images?: InputMaybe<Array<Scalars['String']['input']>>;
-  volumes?: InputMaybe<Array<Scalars['String']['input']>>;
-  hostPaths?: InputMaybe<Array<Scalars['String']['input']>>;
-  diskLimits?: InputMaybe<Scalars['Boolean']['input']>;
-  features?: InputMaybe<Array<Scalars['String']['input']>>;
-  epoch?: InputMaybe<Scalars['String']['input']>;
-  appliedRevision?: InputMaybe<Scalars['Int64']['input']>;
-  instances?: InputMaybe<Array<InstanceReportInput>>;
-  volumeDirectories?: InputMaybe<Array<VolumeDirectoryInput>>;
+  server?: InputMaybe<Scalars['Boolean']['input']>;
 };
 
-export type HeartbeatInput = {
-  uid: Scalars['ID']['input'];
-  incarnation: Scalars['Int64']['input'];
-  sentAt?: InputMaybe<Scalars['Time']['input']>;
-  usage?: InputMaybe<UsageInput>;
-  conditions?: InputMaybe<Array<NodeConditionInput>>;
-  stopping?: InputMaybe<Scalars['Boolean']['input']>;
+export type RevokeJoinTokenInput = {
+  id: Scalars['ID']['input'];
 };
 
-export type NodeConditionInput = {
-  code: Scalars['String']['input'];
-  message: Scalars['String']['input'];
-  fix?: InputMaybe<Scalars['String']['input']>;
-  object?: InputMaybe<Scalars['String']['input']>;
-  notice?: InputMaybe<Scalars['Boolean']['input']>;
+export type JoinNodeInput = {
+  nodeId: Scalars['ID']['input'];
+  csr: Scalars['String']['input'];
 };
 
-export type UsageInput = {
-  cpuPercent: Scalars['Float']['input'];
-  memoryMb: Scalars['Int']['input'];
-  machines: Array<MachineUsageInput>;
+export type RotateCertificateAuthorityInput = {
+  pin?: InputMaybe<Scalars['String']['input']>;
 };
 
-export type MachineUsageInput = {
-  machine: Scalars['String']['input'];
-  cpuPercent: Scalars['Float']['input'];
-  memoryMb: Scalars['Int']['input'];
-  memoryPeakMb?: InputMaybe<Scalars['Int']['input']>;
-  diskMb?: InputMaybe<Scalars['Int']['input']>;
-  diskAt?: InputMaybe<Scalars['Time']['input']>;
+export type RenewCertificateInput = {
+  csr: Scalars['String']['input'];
+};
+
+export type CreateSignInInput = {
+  ttl?: InputMaybe<Scalars['Duration']['input']>;
+};
+
+export type AuditFilter = {
+  key?: InputMaybe<Scalars['ID']['input']>;
+  action?: InputMaybe<Scalars['String']['input']>;
+  target?: InputMaybe<Scalars['String']['input']>;
+  refused?: InputMaybe<Scalars['Boolean']['input']>;
+  since?: InputMaybe<Scalars['Time']['input']>;
+};
+
+export type VolumeDirectoryInput = {
+  name: Scalars['String']['input'];
+  id: Scalars['String']['input'];
+  empty: Scalars['Boolean']['input'];
+  size?: InputMaybe<Scalars['Int64']['input']>;
+  mounted?: Scalars['Boolean']['input'];
+  swapped?: Scalars['Boolean']['input'];
 };
 
 export type ReportInstancesInput = {
@@ -573,198 +786,9 @@ export type AnswerAgentRequestInput = {
   message?: Scalars['String']['input'];
 };
 
-export type CordonNodeInput = {
-  id: Scalars['ID']['input'];
-  reason?: InputMaybe<Scalars['String']['input']>;
-};
-
-export type UncordonNodeInput = {
-  id: Scalars['ID']['input'];
-};
-
-export type DrainNodeInput = {
-  id: Scalars['ID']['input'];
-  deadline?: InputMaybe<Scalars['Duration']['input']>;
-  reason?: InputMaybe<Scalars['String']['input']>;
-};
-
-export type LabelNodeInput = {
-  id: Scalars['ID']['input'];
-  set?: InputMaybe<Scalars['Map']['input']>;
-  remove?: InputMaybe<Array<Scalars['String']['input']>>;
-};
-
-export type LabelInstanceInput = {
-  id: Scalars['ID']['input'];
-  set?: InputMaybe<Scalars['Map']['input']>;
-  remove?: InputMaybe<Array<Scalars['String']['input']>>;
-};
-
-export type RemoveNodeInput = {
-  id: Scalars['ID']['input'];
-  moveReplicas?: InputMaybe<Scalars['Boolean']['input']>;
-};
-
-export type ForgetNodeInput = {
-  id: Scalars['ID']['input'];
-};
-
-export type ReleaseBrakeInput = {
-  reason?: InputMaybe<Scalars['String']['input']>;
-};
-
-export type LaunchInstanceInput = {
-  type?: InputMaybe<InstanceType>;
-  cpuLimit?: InputMaybe<Scalars['Int']['input']>;
-  memLimitMb?: InputMaybe<Scalars['Int']['input']>;
-  name?: InputMaybe<Scalars['String']['input']>;
-  image?: InputMaybe<Scalars['String']['input']>;
-  command?: InputMaybe<Array<Scalars['String']['input']>>;
-  env?: InputMaybe<Scalars['Map']['input']>;
-  labels?: InputMaybe<Scalars['Map']['input']>;
-  nodeSelector?: InputMaybe<Scalars['Map']['input']>;
-  volumes?: InputMaybe<Array<VolumeMountInput>>;
-  diskLimitMb?: InputMaybe<Scalars['Int']['input']>;
-  nodeId?: InputMaybe<Scalars['ID']['input']>;
-  queue?: InputMaybe<Scalars['Boolean']['input']>;
-  queueTimeout?: InputMaybe<Scalars['Duration']['input']>;
-  requestId?: InputMaybe<Scalars['String']['input']>;
-  entrypoint?: InputMaybe<Array<Scalars['String']['input']>>;
-  capabilities?: InputMaybe<Array<Scalars['String']['input']>>;
-};
-
-export type StartInstanceInput = {
-  id: Scalars['ID']['input'];
-};
-
-export type StopInstanceInput = {
-  id: Scalars['ID']['input'];
-};
-
-export type RestartInstanceInput = {
-  id: Scalars['ID']['input'];
-};
-
-export type RemoveImageInput = {
-  name: Scalars['String']['input'];
-};
-
-export type AdoptInstanceInput = {
-  id: Scalars['ID']['input'];
-};
-
-export type TerminateInstanceInput = {
-  id: Scalars['ID']['input'];
-};
-
-export type KeyStatus = 'ACTIVE' | 'EXPIRED' | 'REVOKED';
-
-export type KeyScopeInput = {
-  nodes?: InputMaybe<Array<Scalars['String']['input']>>;
-  clusters?: InputMaybe<Array<Scalars['String']['input']>>;
-  services?: InputMaybe<Array<Scalars['String']['input']>>;
-};
-
-export type CreateAccessKeyInput = {
-  name: Scalars['String']['input'];
-  role: Role;
-  scope?: InputMaybe<KeyScopeInput>;
-  expiresAt?: InputMaybe<Scalars['Time']['input']>;
-  requestId?: InputMaybe<Scalars['String']['input']>;
-};
-
-export type RevokeAccessKeyInput = {
-  id: Scalars['ID']['input'];
-};
-
-export type RotateAccessKeyInput = {
-  id: Scalars['ID']['input'];
-  overlap?: InputMaybe<Scalars['Duration']['input']>;
-};
-
-export type CreateJoinTokenInput = {
-  ttl?: InputMaybe<Scalars['Duration']['input']>;
-  uses?: InputMaybe<Scalars['Int']['input']>;
-  role?: InputMaybe<NodeRole>;
-  labels?: InputMaybe<Scalars['Map']['input']>;
-  server?: InputMaybe<Scalars['Boolean']['input']>;
-};
-
-export type RevokeJoinTokenInput = {
-  id: Scalars['ID']['input'];
-};
-
-export type JoinNodeInput = {
-  nodeId: Scalars['ID']['input'];
-  csr: Scalars['String']['input'];
-};
-
-export type RotateCertificateAuthorityInput = {
-  pin?: InputMaybe<Scalars['String']['input']>;
-};
-
-export type RenewCertificateInput = {
-  csr: Scalars['String']['input'];
-};
-
-export type CreateSignInInput = {
-  ttl?: InputMaybe<Scalars['Duration']['input']>;
-};
-
-export type AuditFilter = {
-  key?: InputMaybe<Scalars['ID']['input']>;
-  action?: InputMaybe<Scalars['String']['input']>;
-  target?: InputMaybe<Scalars['String']['input']>;
-  refused?: InputMaybe<Scalars['Boolean']['input']>;
-  since?: InputMaybe<Scalars['Time']['input']>;
-};
-
-export type BackUpVolumeInput = {
-  name: Scalars['String']['input'];
-};
-
-export type RestoreVolumeInput = {
-  name: Scalars['String']['input'];
-  backup?: InputMaybe<Scalars['String']['input']>;
-  as?: InputMaybe<Scalars['String']['input']>;
-  nodeId?: InputMaybe<Scalars['ID']['input']>;
-  alone?: InputMaybe<Scalars['Boolean']['input']>;
-};
-
 export type VerifyVolumeBackupInput = {
   name: Scalars['String']['input'];
 };
-
-export type ScanVolumeBackupsInput = {
-  name: Scalars['String']['input'];
-};
-
-export type CancelVolumeJobInput = {
-  id: Scalars['ID']['input'];
-};
-
-export type ScheduleVolumeBackupsInput = {
-  name: Scalars['String']['input'];
-  every: Scalars['Duration']['input'];
-};
-
-export type RecoverAppInput = {
-  id: Scalars['ID']['input'];
-  backup?: InputMaybe<Scalars['String']['input']>;
-  nodeId?: InputMaybe<Scalars['ID']['input']>;
-  empty?: InputMaybe<Scalars['Boolean']['input']>;
-};
-
-export type SetVolumeBackupKeyInput = {
-  key?: InputMaybe<Scalars['String']['input']>;
-  replace?: InputMaybe<Scalars['Boolean']['input']>;
-};
-
-export type RevealVolumeBackupKeyInput = {
-  reason?: InputMaybe<Scalars['String']['input']>;
-};
-
-export type MoveAction = 'MOVE' | 'STOP_FIRST' | 'STAY';
 
 export type VolumeBackupInput = {
   id: Scalars['String']['input'];
@@ -772,10 +796,6 @@ export type VolumeBackupInput = {
   size: Scalars['Int64']['input'];
   volumeId?: InputMaybe<Scalars['String']['input']>;
 };
-
-export type VolumeJobKind = 'BACKUP' | 'RESTORE' | 'VERIFY' | 'SCAN' | 'SET_ASIDE';
-
-export type VolumeJobStatus = 'WAITING' | 'RUNNING' | 'SUCCEEDED' | 'FAILED';
 
 export type VolumeTaskKind = 'BACKUP' | 'FETCH' | 'RENAME' | 'LIST';
 
@@ -793,32 +813,21 @@ export type VolumeResultInput = {
   backups?: InputMaybe<Array<VolumeBackupInput>>;
 };
 
-export type Severity = 'OK' | 'IDLE' | 'BUSY' | 'WARNING' | 'CRITICAL';
-
-export type Moment = {
-  cursor?: InputMaybe<Scalars['Cursor']['input']>;
-  time?: InputMaybe<Scalars['Time']['input']>;
-};
-
-export type DifferenceKind = 'ADDED' | 'CHANGED' | 'DELETED';
-
-export type TimelineFilter = {
-  changes?: InputMaybe<Scalars['Boolean']['input']>;
-  audit?: InputMaybe<Scalars['Boolean']['input']>;
-  kinds?: InputMaybe<Array<ChangeKind>>;
-  objectId?: InputMaybe<Scalars['ID']['input']>;
-  text?: InputMaybe<Scalars['String']['input']>;
-  since?: InputMaybe<Scalars['Time']['input']>;
-  until?: InputMaybe<Scalars['Time']['input']>;
-};
-
-export type ServerRole = 'LEADER' | 'FOLLOWER' | 'COPY' | 'VOTE_ONLY';
-
-export type ServerStatus = 'CURRENT' | 'BEHIND' | 'FAILING' | 'UNREACHABLE';
-
-export type RemoveServerInput = {
-  name: Scalars['String']['input'];
-};
+export type ErrorCode =
+  | 'INVALID'
+  | 'UNAUTHENTICATED'
+  | 'FORBIDDEN'
+  | 'NOT_FOUND'
+  | 'UNKNOWN_NODE'
+  | 'ALREADY_EXISTS'
+  | 'DUPLICATE_IDENTITY'
+  | 'SUPERSEDED'
+  | 'CONFLICT'
+  | 'NO_CAPACITY'
+  | 'LIMIT'
+  | 'UNAVAILABLE'
+  | 'COMPACTED'
+  | 'INTERNAL';
 
 export type EntryFragment = {
   revision: number;

@@ -120,6 +120,10 @@ func TestRestore_Refuses(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(crashed, ".backup-123"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+	dev := t.TempDir()
+	if err := os.MkdirAll(filepath.Join(dev, "agent", "volumes"), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
 		name, dir string
 		data      []byte
@@ -130,6 +134,9 @@ func TestRestore_Refuses(t *testing.T) {
 		{"changed", t.TempDir(), changed, model.Invalid, "copy it again"},
 		{"something else", t.TempDir(), []byte("hello"), model.Invalid, "not a backup"},
 		{"into a directory with something in it", used, good, model.Conflict, "not empty: it has notes"},
+		{"into the directory of muster dev", dev, good, model.Conflict, "--data-dir " + dev + "/server"},
+		{"into that of its agent", dev + "/agent", good, model.Conflict, "leave it as it is"},
+		{"into that of its server", dev + "/server", good, "", ""},
 		{"after an interrupted restore", interrupted, good, "", ""},
 		{"after a crash during a backup", crashed, good, "", ""},
 		{"twice", interrupted, good, model.Conflict, "not empty"},
@@ -138,6 +145,9 @@ func TestRestore_Refuses(t *testing.T) {
 			_, err := server.RestoreBackup(t.Context(), bytes.NewReader(c.data), c.dir)
 			if model.CodeOf(err) != c.want || err != nil && !strings.Contains(err.Error(), c.says) {
 				t.Errorf("got %v", err)
+			}
+			if _, err := os.Stat(filepath.Join(c.dir, "muster.lock")); err == nil && c.want != "" && c.dir != interrupted {
+				t.Error("it left a lock file")
 			}
 			if _, err := os.Stat(filepath.Join(c.dir, "restoring")); err == nil {
 				t.Error("it left what it was restoring")

@@ -22,6 +22,9 @@ import (
 // restoreDir is the directory for the files of a backup until all of them are verified, in the data directory.
 const restoreDir = "restoring"
 
+// lockFile is the file that store.Reserve creates.
+const lockFile = "muster.lock"
+
 // RestoreBackup restores a backup into an empty data directory. Start the server only afterwards. Ids that were issued
 // after the backup are not reused.
 //
@@ -32,16 +35,48 @@ func RestoreBackup(ctx context.Context, from io.Reader, dir string) (*backup.Man
 	if err != nil {
 		return nil, fmt.Errorf("find the data directory %s: %w", dir, err)
 	}
+	if err := checkNoNodeData(dir); err != nil {
+		return nil, err
+	}
+	lock := filepath.Join(dir, lockFile)
+	_, err = os.Lstat(lock)
+	createsLock := errors.Is(err, os.ErrNotExist)
 	free, err := store.Reserve(dir)
 	if err != nil {
 		return nil, err
 	}
 	defer free()
+	manifest, err := restoreInto(ctx, from, dir)
+	if err != nil && createsLock {
+		_ = os.Remove(lock) // it does no harm if it stays
+	}
+	return manifest, err
+}
+
+// checkNoNodeData refuses a directory with the instances and volumes of a node, which must not be moved away.
+func checkNoNodeData(dir string) error {
+	has := func(name string) bool {
+		_, err := os.Lstat(filepath.Join(dir, name))
+		return err == nil
+	}
+	switch {
+	case has("agent") || has(filepath.Join("server", store.FileName)):
+		return model.Errorf(model.Conflict, "%s is a directory of muster dev, which also has the volumes: leave it "+
+			"as it is, stop muster dev, and restore with --data-dir %s", dir, filepath.Join(dir, "server"))
+	case has("volumes") || has("machines"):
+		return model.Errorf(model.Conflict, "%s is the state directory of an agent, with its instances and volumes: "+
+			"leave it as it is, and give the server's directory with --data-dir", dir)
+	}
+	return nil
+}
+
+// restoreInto restores a backup into a directory that the caller has locked.
+func restoreInto(ctx context.Context, from io.Reader, dir string) (*backup.Manifest, error) {
 	if err := clearRestore(dir); err != nil {
 		return nil, err
 	}
 	staged := filepath.Join(dir, restoreDir)
-	err = os.MkdirAll(filepath.Join(staged, imagesDir), 0o700)
+	err := os.MkdirAll(filepath.Join(staged, imagesDir), 0o700)
 	if err == nil {
 		err = os.Mkdir(filepath.Join(staged, uploadsDir), 0o700)
 	}
@@ -71,7 +106,7 @@ func clearRestore(dir string) error {
 	names := make([]string, 0, len(entries))
 	for _, e := range entries {
 		// The server removes the temporary files of a backup when it starts. The shell's * does not match them.
-		if name := e.Name(); name != "muster.lock" && name != "lost+found" && !strings.HasPrefix(name, backupTemp) {
+		if name := e.Name(); name != lockFile && name != "lost+found" && !strings.HasPrefix(name, backupTemp) {
 			names = append(names, e.Name())
 		}
 	}
@@ -155,7 +190,7 @@ func sameOwner(staged, dir string) error {
 	if !ok || os.Geteuid() != 0 {
 		return nil
 	}
-	if err := os.Lchown(filepath.Join(dir, "muster.lock"), int(owner.Uid), int(owner.Gid)); err != nil {
+	if err := os.Lchown(filepath.Join(dir, lockFile), int(owner.Uid), int(owner.Gid)); err != nil {
 		return err
 	}
 	return filepath.WalkDir(staged, func(path string, _ os.DirEntry, err error) error {

@@ -187,7 +187,7 @@ func (a *Agent) inventory(ctx context.Context) (*model.ReportInstancesInput, err
 		}
 		r.Images = r.Images[:min(len(r.Images), model.MaxImages)] // the registry would reject the whole report
 	}
-	return r, a.inventoryVolumes(ctx, r)
+	return r, a.inventoryVolumes(ctx, r, machines)
 }
 
 // maxOutputs is the maximum length of all console output in a report, in bytes of JSON. A registry accepts requests of

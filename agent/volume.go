@@ -11,7 +11,7 @@ import (
 )
 
 // inventoryVolumes adds the node's volumes to a report.
-func (a *Agent) inventoryVolumes(ctx context.Context, r *model.ReportInstancesInput) error {
+func (a *Agent) inventoryVolumes(ctx context.Context, r *model.ReportInstancesInput, machines []driver.Status) error {
 	host, ok := a.o.Driver.(driver.Volumes)
 	if !ok {
 		return nil
@@ -26,7 +26,7 @@ func (a *Agent) inventoryVolumes(ctx context.Context, r *model.ReportInstancesIn
 		names = names[:model.MaxVolumes]
 	}
 	r.Volumes = names
-	r.VolumeDirectories = a.readDirectories(names)
+	r.VolumeDirectories = a.trackVolumeUses(names, machines)
 	for k, d := range r.VolumeDirectories {
 		r.VolumeDirectories[k].Size = a.volumes.sizeOf(d).bytes
 	}

@@ -61,6 +61,9 @@ func (a *Agent) backUp(ctx context.Context, t *volumeTask) error {
 	if err == nil {
 		err = a.copyVolumes(ctx, t, copies)
 	}
+	if err == nil {
+		err = a.checkBackupSources(t) // a directory may have been replaced meanwhile
+	}
 	failures := []error{err, after(), damage}
 	for _, c := range copies {
 		if err != nil {

@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/muster-cloud/muster/agent/internal/restic"
 	"github.com/muster-cloud/muster/internal/replace"
 	"github.com/muster-cloud/muster/internal/volumedir"
@@ -26,10 +24,7 @@ func (t *volumeTask) fetch(ctx context.Context) error {
 		} else if err != nil && !missing {
 			return err
 		}
-		if lists[o.Name] = list; o.As != "" && isMountPoint(filepath.Join(t.dir, o.As)) {
-			return fmt.Errorf("the volume %s is a separate file system, which a restore cannot replace: restore it "+
-				"with --as and copy the files, or choose another node", o.As)
-		}
+		lists[o.Name] = list
 	}
 	for _, o := range t.Volumes {
 		backups, k := lists[o.Name].Backups, restic.Newest(lists, o.Name)
@@ -62,6 +57,9 @@ func (t *volumeTask) download(ctx context.Context, o model.JobVolume, b *model.V
 	if err := errors.Join(t.host.RemoveVolume(ctx, stage), t.host.RemoveVolume(ctx, o.Temporary)); err != nil {
 		return err
 	}
+	if o.As != "" && volumedir.IsMountPoint(filepath.Join(t.dir, o.As)) {
+		return t.downloadToMountPoint(ctx, o, b)
+	}
 	target := filepath.Join(t.dir, stage)
 	if b.Size, err = t.session.Restore(ctx, o.Name, b.ID, target); err != nil {
 		return errors.Join(err, t.host.RemoveVolume(ctx, stage))
@@ -74,10 +72,4 @@ func (t *volumeTask) download(ctx context.Context, o model.JobVolume, b *model.V
 	}
 	// If a power failure undid the rename, the next task would take the volume for installed.
 	return errors.Join(os.Remove(target), replace.SyncDir(t.dir))
-}
-
-func isMountPoint(path string) bool {
-	var stat unix.Statx_t
-	err := unix.Statx(unix.AT_FDCWD, path, unix.AT_SYMLINK_NOFOLLOW, 0, &stat)
-	return err == nil && stat.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
 }

@@ -41,17 +41,19 @@ func missingVolume(path string) error {
 }
 
 func replacedVolume(path string) error {
-	return fmt.Errorf("%w, or run muster volume accept %s to use the directory that is there",
-		missingVolume(path), filepath.Base(path))
+	return fmt.Errorf("the volume %s is missing at %s, and another directory is in its place: see muster why",
+		filepath.Base(path), path)
 }
 
 // checkVolume returns an error unless the directory at path exists and has an id; empty: any or none.
-func checkVolume(path, id string) error {
-	switch d, err := volumedir.Read(path); {
+func (a *Agent) checkVolume(path, id string) error {
+	switch d, err := a.readVolume(path); {
 	case errors.Is(err, fs.ErrNotExist):
 		return missingVolume(path)
 	case err != nil:
 		return fmt.Errorf("the volume %s cannot be used: %w", filepath.Base(path), err)
+	case id != "" && d.ID != id && d.Swapped:
+		return fmt.Errorf("the directory %s was replaced while an instance wrote to the former one: see muster why", path)
 	case id != "" && d.ID != id:
 		return replacedVolume(path)
 	}
@@ -97,12 +99,12 @@ func (a *Agent) prepareVolumes(ctx context.Context, s step) (confirmed bool, err
 		switch w := a.volumeAssignment(m.Name); {
 		case err != nil:
 		case w == nil && s.verb == relaunch:
-			err = checkVolume(path, "")
+			err = a.checkVolume(path, "")
 		case w == nil: // the driver creates it
 		case w.Superseded:
 			err = fmt.Errorf("a restore or recovery has replaced the volume %s: see muster volume jobs", m.Name)
 		case w.ID != "":
-			err = checkVolume(path, w.ID)
+			err = a.checkVolume(path, w.ID)
 		default:
 			unconfirmed = append(unconfirmed, w)
 		}
@@ -167,7 +169,7 @@ func (a *Agent) checkBackupSources(t *volumeTask) error {
 			}
 			id = w.ID
 		}
-		if err := checkVolume(path, id); err != nil {
+		if err := a.checkVolume(path, id); err != nil {
 			return err
 		}
 	}
@@ -184,13 +186,16 @@ func (a *Agent) removeVolume(ctx context.Context, volumes driver.Volumes, name s
 	if err != nil {
 		return err
 	}
-	d, err := volumedir.Read(path)
+	d, err := a.readVolume(path)
 	switch w := a.volumeAssignment(name); {
 	case errors.Is(err, fs.ErrNotExist): // its deletion may have been interrupted
 	case err != nil:
 		return err
 	case w != nil && w.ID != d.ID:
 		return errors.New("another directory is in its place, and is kept")
+	}
+	if err := discardRefill(filepath.Dir(path), name); err != nil {
+		return err
 	}
 	if err := host.RemoveVolume(ctx, name); err != nil {
 		return err

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -187,16 +190,27 @@ func (a *Agent) renameVolumes(ctx context.Context, t *volumeTask) error {
 
 // renameVolume skips the steps that an earlier attempt has taken.
 func (a *Agent) renameVolume(ctx context.Context, t *volumeTask, o model.JobVolume) error {
+	if o.Temporary != "" {
+		if _, err := os.Lstat(filepath.Join(t.dir, o.Temporary)); errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if _, err := os.Lstat(refillNote(t.dir, o.Temporary)); err == nil {
+			return a.finishRefill(ctx, t, o) // without the lock, because it can take long
+		}
+	}
 	a.volumes.changes.Lock()
 	defer a.volumes.changes.Unlock()
 	have, err := t.host.Volumes(ctx)
-	if err != nil || o.Temporary != "" && !slices.Contains(have, o.Temporary) {
+	if err != nil {
 		return err
 	}
 	if slices.Contains(have, o.As) && !slices.Contains(have, o.KeptAs) {
-		d, err := volumedir.Read(filepath.Join(t.dir, o.As))
+		d, err := a.readVolume(filepath.Join(t.dir, o.As))
 		if err != nil || o.VolumeID != "" && d.ID != o.VolumeID { // the job is about another copy
 			return err
+		}
+		if d.Mounted {
+			return fmt.Errorf("%s is a mount point: unmount its disk, which keeps its files", filepath.Join(t.dir, o.As))
 		}
 		if err := t.moveVolume(ctx, o.As, o.KeptAs); err != nil {
 			return err

@@ -23,6 +23,7 @@ type volumeState struct {
 	changes sync.Mutex // held while a directory is created, marked or renamed
 	stuck   sync.Map   // the paths of the directories that do not answer
 	sizes   sync.Map   // the volumeSize by name
+	uses    volumeUses
 }
 
 // readDirectories describes the directories of volumes. It leaves out unreadable directories.
@@ -36,7 +37,7 @@ func (a *Agent) readDirectories(names []string) (found []model.VolumeDirectory) 
 		return nil
 	}
 	for _, name := range names {
-		if d, ok := a.volumes.readInTime(filepath.Join(dir, name)); ok {
+		if d, ok := a.readInTime(filepath.Join(dir, name)); ok {
 			found = append(found, d)
 		}
 	}
@@ -45,7 +46,8 @@ func (a *Agent) readDirectories(names []string) (found []model.VolumeDirectory) 
 
 // readInTime describes a directory. A network file system can block forever, which must not keep the node from
 // reporting. So the read is abandoned, and the directory is skipped until that read has ended.
-func (s *volumeState) readInTime(path string) (model.VolumeDirectory, bool) {
+func (a *Agent) readInTime(path string) (model.VolumeDirectory, bool) {
+	s := &a.volumes
 	if earlier, stuck := s.stuck.Load(path); stuck {
 		select {
 		case <-earlier.(chan model.VolumeDirectory):
@@ -57,7 +59,7 @@ func (s *volumeState) readInTime(path string) (model.VolumeDirectory, bool) {
 	result := make(chan model.VolumeDirectory, 1)
 	go func() {
 		defer close(result)
-		if d, err := volumedir.Read(path); err == nil {
+		if d, err := a.readVolume(path); err == nil {
 			result <- d
 		}
 	}()

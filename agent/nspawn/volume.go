@@ -25,6 +25,8 @@ type bind struct {
 	Rel      string `json:"rel"`  // path below Root
 	At       string `json:"at"`   // mount point in the machine
 	ReadOnly bool   `json:"readOnly"`
+	// Private keeps later mounts of the host out. One over a volume would split the writes between two directories.
+	Private bool `json:"private,omitempty"`
 }
 
 func (d *Driver) volumesDir() string { return filepath.Join(d.opts.StateDir, "volumes") }
@@ -202,6 +204,7 @@ func (d *Driver) binds(spec driver.Spec) ([]bind, error) {
 	var all []bind
 	for _, v := range spec.Volumes {
 		b := bind{Root: filepath.Join(state, "volumes"), Rel: v.Name, At: v.Path, ReadOnly: v.ReadOnly}
+		b.Private = v.Name != ""
 		if v.Name == "" {
 			if b.Root, b.Rel, err = d.allowed(v.HostPath); err != nil {
 				return nil, err
@@ -271,7 +274,11 @@ func (b bind) stage(target string) error {
 	if err != nil {
 		return err
 	}
-	return unix.Mount("/proc/self/fd/"+strconv.Itoa(fd), target, "", unix.MS_BIND|unix.MS_REC, "")
+	err = unix.Mount("/proc/self/fd/"+strconv.Itoa(fd), target, "", unix.MS_BIND|unix.MS_REC, "")
+	if err != nil || !b.Private {
+		return err
+	}
+	return unix.Mount("", target, "", unix.MS_PRIVATE, "")
 }
 
 // open returns a descriptor that can only be used for mounting.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -37,14 +38,16 @@ func Read(path string) (model.VolumeDirectory, error) {
 
 func describe(dir *os.File) (d model.VolumeDirectory, err error) {
 	d.Name = filepath.Base(dir.Name())
+	d.Mounted = IsMountPoint(dir.Name())
 	if d.ID, err = readID(dir); d.ID != "" || err != nil {
 		return d, err
 	}
-	names, err := dir.Readdirnames(2)
+	names, err := dir.Readdirnames(3)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return d, err
 	}
-	d.Empty = len(names) == 0 || slices.Equal(names, []string{"lost+found"})
+	d.Empty = !slices.ContainsFunc(names,
+		func(name string) bool { return name != lostAndFound && !strings.HasPrefix(name, StagePrefix) })
 	return d, nil
 }
 
@@ -94,34 +97,39 @@ func Mark(path string, mayBeEmpty bool) (model.VolumeDirectory, error) {
 		return d, err
 	}
 	d.Empty = false
-	d.ID, err = writeNewID(dir)
-	return d, err
+	d.ID = newID()
+	return d, writeID(dir, d.ID)
 }
 
 // Renew gives the directory at path a new id, such as a restored copy that has the id of its original.
-func Renew(path string) error {
+func Renew(path string) error { return SetID(path, newID()) }
+
+// SetID replaces the id of the directory at path.
+func SetID(path, id string) error {
 	dir, err := openDir(path)
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
-	_, err = writeNewID(dir)
-	return err
+	return writeID(dir, id)
 }
 
-func writeNewID(dir *os.File) (string, error) {
+func newID() string {
 	var random [8]byte
 	_, _ = rand.Read(random[:]) // never fails
-	id := "vol-" + hex.EncodeToString(random[:])
+	return "vol-" + hex.EncodeToString(random[:])
+}
+
+func writeID(dir *os.File, id string) error {
 	parent := filepath.Dir(dir.Name())
 	for _, name := range attributes() {
 		err := unix.Fsetxattr(int(dir.Fd()), name, []byte(id), 0)
 		if err == nil {
-			return id, errors.Join(dir.Sync(), replace.SyncDir(parent), replace.SyncDir(filepath.Dir(parent)))
+			return errors.Join(dir.Sync(), replace.SyncDir(parent), replace.SyncDir(filepath.Dir(parent)))
 		}
 		if !isUnsupported(err) {
-			return "", fmt.Errorf("store the id of %s: %w", dir.Name(), err)
+			return fmt.Errorf("store the id of %s: %w", dir.Name(), err)
 		}
 	}
-	return id, writeIDFile(dir, id)
+	return writeIDFile(dir, id)
 }

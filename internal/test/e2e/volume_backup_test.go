@@ -284,5 +284,7 @@ func TestBackups_OfBusyVolumes(t *testing.T) {
 	s.fails("were damaged, and have been deleted", "volume", "backup", "notes")
 	s.prints("disk: restorable", "volume", "verify", "notes")
 	s.mustCLI("app", "stop", "notes", "--wait")
-	s.fails("is a separate file system", "volume", "restore", "disk")
+	command(t, "touch", volumes+"disk/newer")
+	s.mustCLI("volume", "restore", "disk", "--alone")
+	command(t, "sh", "-ec", `cd "$0"; mountpoint disk; test -z "$(ls -A disk)"; test -e disk.kept-*/newer`, volumes)
 }

@@ -50,7 +50,9 @@ func TestVolumes_MissingDisk(t *testing.T) {
 	if list := s.mustCLI("volume", "list"); !regexp.MustCompile(`replaced +- +notes .* ago`).MatchString(list) {
 		t.Errorf("the list is\n%s", list)
 	}
+	s.fails("--empty", "volume", "accept", "notes")
 	command(t, "mount", "--bind", disk, place)
+	s.mustCLI("app", "start", "notes", "--wait")
 	wantData()
 
 	changeDisk(model.VolumeReplaced, `umount "$0"; cp "$1/rows" "$0"`)
@@ -73,6 +75,38 @@ func TestVolumes_MissingDisk(t *testing.T) {
 	}
 }
 
+// TestVolumes_MovedWhileInUse mounts a copy over the volume of a running app, and later a blank disk in its place.
+func TestVolumes_MovedWhileInUse(t *testing.T) {
+	s := newBackupSite(t, 2, "--heartbeat-interval", "1s")
+	volumes, disk := filepath.Join(s.light[1].state, "volumes"), t.TempDir()
+	onNode := func(script string) { command(t, "sh", "-ec", script, volumes, disk) }
+	onNode(`mkdir -p "$0"; mount --bind "$0" "$0"; mount --make-shared "$0"; mkdir "$0/notes"`) // shared, as by systemd
+	defer onNode(`umount --lazy "$0"`)
+	s.createKey()
+	s.awaitVolume(model.VolumePresent)
+	s.mustCLI("deploy", "notes", "--type", "NANO", "--volume", "notes:/data", "--stable-for", "0s", "--drain-for", "0s",
+		"--wait", "--", "sleep", "3600")
+	s.in("notes", "echo early >/data/rows")
+	onNode(`cp -a "$0/notes/." "$1"; mount --bind "$1" "$0/notes"`)
+	s.in("notes", "echo late >/data/rows")
+	s.awaitVolume(model.VolumeReplaced)
+	s.fails("still uses the former directory", "volume", "backup", "notes")
+	s.fails("muster app stop notes", "volume", "accept", "notes")
+	onNode(`umount "$0/notes"`)
+	s.awaitVolume(model.VolumePresent)
+	s.backUp("notes")
+
+	s.mustCLI("app", "stop", "notes", "--wait")
+	onNode(`rm -r "$0/notes"; mkdir "$0/notes"; mount -t tmpfs -o mode=700 none "$0/notes"; mkdir "$0/notes/lost+found"`)
+	s.awaitVolume(model.VolumeReplaced)
+	s.mustCLI("app", "start", "notes")
+	s.mustCLI("app", "recover", "notes")
+	if got := s.in("notes", "echo $(cat /data/rows; ls -A /data; stat -c %a /data)"); got != "late lost+found rows 755" {
+		t.Errorf("the app has %q", got)
+	}
+	onNode(`mountpoint "$0/notes"; test -e "$0/notes/rows"`)
+}
+
 // awaitVolume waits until the volume notes has a status, and a size if it is present. It returns its id.
 func (s *backupSite) awaitVolume(status model.VolumeStatus) (id string) {
 	s.t.Helper()
@@ -80,9 +114,10 @@ func (s *backupSite) awaitVolume(status model.VolumeStatus) (id string) {
 		for o, err := range s.api.AllVolumes(s.t.Context(), nil) {
 			if err == nil && o.Name == "notes" && o.Status == status && (status != model.VolumePresent || o.Size != nil) {
 				id = o.ID
+				return true
 			}
 		}
-		return id != ""
+		return false
 	})
 	return id
 }

@@ -1,6 +1,7 @@
 package simulation_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -153,6 +154,87 @@ func TestVolume_AnotherDirectoryIsKeptUntilItIsAccepted(t *testing.T) {
 			})
 		})
 	}
+}
+
+// swapForCopy moves the volume files away, and puts a copy with the same id in its place.
+func (s *storage) swapForCopy() {
+	original, err := volumedir.Read(s.path("files"))
+	must(err)
+	s.unmount("files")
+	must(os.CopyFS(s.path("files"), os.DirFS(s.spare())))
+	must(volumedir.SetID(s.path("files"), original.ID))
+}
+
+func TestVolume_ThatIsMovedWhileInUseWaitsForADecision(t *testing.T) {
+	for name, move := range map[string]func(*depot, *storage){
+		"while the agent runs": func(d *depot, s *storage) {
+			s.swapForCopy()
+			pass(15 * time.Second)
+			d.wantCondition(s, true)
+			if d.did("accept", errorOf(d.server().AcceptVolume(d.ctx, model.AcceptVolumeInput{Name: "files"}))) {
+				d.fault("the copy was accepted while the replica runs")
+			}
+		},
+		"just before the stop": func(_ *depot, s *storage) { s.swapForCopy() },
+		"without an agent": func(_ *depot, s *storage) {
+			s.crash(false, 5*time.Second)
+			pass(time.Second)
+			s.swapForCopy()
+		},
+		"behind a link": func(d *depot, s *storage) {
+			s.swapForCopy()
+			elsewhere := s.spare() + "-copy"
+			must(errors.Join(os.Rename(s.path("files"), elsewhere), os.Symlink(elsewhere, s.path("files"))))
+			pass(15 * time.Second)
+			d.wantCondition(s, true)
+			s.whileOff(func() { must(errors.Join(os.Remove(s.path("files")), os.Rename(elsewhere, s.path("files")))) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFiles(t, unchanged, func(d *depot, s *storage) {
+				move(d, s)
+				must(errorOf(d.server().StopApp(d.ctx, "files")))
+				pass(30 * time.Second)
+				s.whileOff(func() {})
+				must(errorOf(d.server().StartApp(d.ctx, "files")))
+				pass(time.Minute)
+				d.wantApp("files", model.AppDegraded, "may lack the last writes")
+				d.did("accept", errorOf(d.server().AcceptVolume(d.ctx, model.AcceptVolumeInput{Name: "files"})))
+				d.wantStarts(2)
+				d.wantCondition(s, false)
+				s.whileOff(s.mount) // the former directory is no longer the volume
+				pass(time.Minute)
+				d.wantCondition(s, true)
+			})
+		})
+	}
+}
+
+func TestVolume_MayBeMovedWhileNothingRuns(t *testing.T) {
+	withFiles(t, unchanged, func(d *depot, s *storage) {
+		must(errorOf(d.server().StopApp(d.ctx, "files")))
+		pass(30 * time.Second)
+		s.swapForCopy()
+		must(errorOf(d.server().StartApp(d.ctx, "files")))
+		d.wantStarts(2)
+		must(os.RemoveAll(s.spare()))
+		s.absent = ""
+		s.whileOff(s.swapForCopy)
+		d.wantStarts(3)
+	})
+}
+
+func TestVolume_AnEmptyDirectoryIsAcceptedOnlyOnRequest(t *testing.T) {
+	withFiles(t, unchanged, func(d *depot, s *storage) {
+		s.whileOff(func() { s.unmount("files") })
+		pass(time.Minute)
+		if d.did("accept", errorOf(d.server().AcceptVolume(d.ctx, model.AcceptVolumeInput{Name: "files"}))) {
+			d.fault("the mount point was accepted")
+		}
+		d.ledger.giveUp(d.server().View(), "files")
+		d.did("insist", errorOf(d.server().AcceptVolume(d.ctx, model.AcceptVolumeInput{Name: "files", Empty: true})))
+		d.wantStarts(2)
+	})
 }
 
 func TestVolume_ARemovalSparesAnotherDirectory(t *testing.T) {

@@ -24,13 +24,14 @@ type farm struct {
 	sequence int64
 	silent   map[model.NodeUID]bool
 	disks    disks
+	dir      string
 }
 
 // newFarm joins one node for each amount of memory.
 func newFarm(t testing.TB, memory ...int) *farm {
-	f := &farm{t: t, silent: map[model.NodeUID]bool{}}
+	f := &farm{t: t, dir: t.TempDir(), silent: map[model.NodeUID]bool{}}
 	now := func() time.Time { return time.Now().Add(time.Duration(f.ahead.Load())) }
-	f.world = open(t, setup{opts: registry.Options{Now: now}})
+	f.world = open(t, setup{dir: f.dir, opts: registry.Options{Now: now}})
 	f.disks = disks{
 		volumes: map[model.NodeUID]map[string]string{}, backups: map[string][]model.VolumeBackup{}, content: map[string]string{},
 	}

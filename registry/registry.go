@@ -63,7 +63,7 @@ func (r *Registry) connectAreas(c *core.Core) {
 		AgentCalls: r.agentcalls,
 		Fleet:      r.fleet,
 	})
-	r.backups = backups.New(c, r.fleet, r.apps)
+	r.backups = backups.New(c, r.heartbeats, r.fleet, r.apps)
 	r.nodesync = nodesync.New(c, nodesync.Areas{
 		Network:    r.network,
 		Volumes:    r.volumes,

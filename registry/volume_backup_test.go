@@ -68,6 +68,9 @@ func (d *disks) do(t *model.VolumeTask, here map[string]string) model.VolumeTask
 			result.PausedMs = int(d.paused.Milliseconds())
 			b := model.VolumeBackup{ID: fmt.Sprintf("%08x", len(d.content)), At: t.Now}
 			d.backups[o.Name], d.content[b.ID] = append([]model.VolumeBackup{b}, d.backups[o.Name]...), here[o.Name]
+		case model.ListTask:
+			result.Volumes = append(result.Volumes, model.VolumeResult{Name: o.Name, Backups: d.backups[o.Name]})
+			continue
 		case model.FetchTask:
 			here[o.Temporary] = d.content[d.backups[o.Name][0].ID]
 		}

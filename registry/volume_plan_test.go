@@ -193,3 +193,44 @@ func TestApp_FromBeforeTheUpgradeKeepsItsDefaults(t *testing.T) {
 		}
 	})
 }
+
+func TestWarnings_OfBackupsThatEndWithTheirApp(t *testing.T) {
+	withData(t, func(t *testing.T, f *farm) {
+		_, _, err := f.RemoveApp(ctx, "web")
+		wantCode(t, err, "")
+		f.pass(30 * time.Second)
+		in := webApp(1)
+		in.Name, in.Volumes = "web", []model.VolumeMount{{Name: "data", Path: "/data"}}
+		const kept, warned = "data:/data KEPT", "data:/data KEPT, VOLUME_NOT_BACKED_UP"
+		for every, want := range map[*time.Duration]string{nil: warned, new(time.Hour): kept, new(time.Duration): kept} {
+			in.BackupEvery = every
+			plan, err := f.PlanApp(ctx, in)
+			wantCode(t, err, "")
+			same(t, fmt.Sprint("the plan with ", every), want, outcomeText(plan.Volumes, plan.Warnings))
+		}
+		in.BackupEvery = nil
+		d, err := f.DeployApp(ctx, in)
+		wantCode(t, err, "")
+		same(t, "the result", warned, outcomeText(d.Volumes, d.Warnings))
+	})
+}
+
+func TestRefusal_OfAnotherProjectsVolumeNamesTheAppsOwn(t *testing.T) {
+	for name, c := range map[string]struct{ before, more, want string }{
+		"of its image": {"b/db data", "", "--volume b.db-1-data:/data"},
+		"a named one":  {"b/db data mine:/data", "", "--volume mine:/data"},
+		"two replicas": {"b/db data x2", " x2", "without a volume at /data"},
+		"none":         {"b/db plain", "", "--volume b.db-data:/data"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withImages(t, func(t *testing.T, f *farm) {
+				f.deployText("a/db data v:/data")
+				f.deployText(c.before)
+				_, err := f.DeployApp(ctx, appFrom("b/db data v:/data"+c.more))
+				if !strings.Contains(fmt.Sprint(err), c.want) {
+					t.Errorf("got %v", err)
+				}
+			})
+		})
+	}
+}

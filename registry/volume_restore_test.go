@@ -63,8 +63,11 @@ func TestUpgrade_GivesNoIDToAnEmptyDirectoryWhoseBackupsHaveData(t *testing.T) {
 		f.deployText("web plain data:/data unused:/unused")
 		f.disks.backups["data"] = []model.VolumeBackup{{ID: "0000abcd", At: time.Now(), Size: 4096}}
 		f.backUpTwice(t)
+		_, _, err := f.StopApp(ctx, "web")
+		wantCode(t, err, "")
+		f.pass(15 * time.Second)
 		n := f.nodes[0]
-		_, _, err := f.ReportInstances(ctx, model.ReportInstancesInput{
+		_, _, err = f.ReportInstances(ctx, model.ReportInstancesInput{
 			UID: n.UID, Incarnation: n.Incarnation, Sequence: f.sequence + 1,
 			Features:          append(model.Features(), model.FeatureRestic, model.FeatureVolumeIDs),
 			Volumes:           []string{"data", "unused"},
@@ -77,7 +80,7 @@ func TestUpgrade_GivesNoIDToAnEmptyDirectoryWhoseBackupsHaveData(t *testing.T) {
 		_, _, err = f.BackUpVolume(ctx, "data")
 		wantCode(t, err, model.Conflict)
 
-		_, _, err = f.AcceptVolume(ctx, model.AcceptVolumeInput{Name: "data"})
+		_, _, err = f.AcceptVolume(ctx, model.AcceptVolumeInput{Name: "data", Empty: true})
 		wantCode(t, err, "")
 		_, _, err = f.BackUpVolume(ctx, "data")
 		wantCode(t, err, "")

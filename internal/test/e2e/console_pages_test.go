@@ -163,6 +163,23 @@ func (c *consoleSite) useData(b *tab) {
 	b.inspect("data")
 	b.confirm("Delete files-restored", "It has no backup", "Delete")
 	b.lacks(`tr[data-id^="files-restored/light"]`)
+
+	b.press("Apps", "db", "Deploy")
+	b.fill("Replicas", "2")
+	b.press("Show the plan")
+	b.shows(".modal", "2 replicas of db write to the same files")
+	b.inspect("warnings")
+	b.do(chromedp.KeyEvent(kb.Escape))
+
+	c.mustCLI("app", "stop", "db", "--wait")
+	command(c.t, "sh", "-ec", `cd "$0"; mv volumes/files former; cp -r former volumes/files`, c.light[0].state)
+	b.press("Data")
+	b.shows("td", "Replaced")
+	b.inspect("replaced")
+	b.press("Accept files")
+	b.inspect("accept")
+	b.press("Accept")
+	c.mustCLI("app", "start", "db", "--wait")
 }
 
 func (c *consoleSite) useMachines(b *tab) {

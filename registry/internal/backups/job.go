@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -206,7 +207,7 @@ func (r *Registry) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstanc
 				}
 				return nil
 			}
-			if missed := missedBackup(v, j, &result); missed != "" {
+			if missed := cmp.Or(missedBackup(v, j, &result), missedRepository(j, &result)); missed != "" {
 				result.Failure, result.Volumes = missed, nil // the record keeps it, so the next test fails too
 			}
 			noteResult(v, w, j, &result)

@@ -180,11 +180,27 @@ func separateBackups() error {
 		"backups, stop the app and run muster volume restore for each")
 }
 
+// nodeWithBlankDisk returns a node on which an empty disk is mounted for a volume of a set, or nil.
+func nodeWithBlankDisk(v View, set volumes.Set) *model.Node {
+	for n := range v.LiveNodes() {
+		for _, name := range set.BackedUp {
+			if o := n.VolumeIdentity(name); o.Mounted && o.Empty && n.Status == model.Healthy {
+				return n
+			}
+		}
+	}
+	return nil
+}
+
 // recoveryNode returns a node for a replica whose lost volumes are restored there.
 func recoveryNode(p *apps.Placer, v View, set volumes.Set, id *string) (pinned *model.Node, err error) {
 	if id != nil {
 		if pinned, err = resticNode(v, id, nil); err != nil {
 			return nil, err
+		}
+	} else if blank := nodeWithBlankDisk(v, set); blank != nil {
+		if n, err := p.PlaceRecovery(v, set, blank, lacksRestic); err == nil {
+			return n, nil
 		}
 	}
 	return p.PlaceRecovery(v, set, pinned, lacksRestic)

@@ -26,6 +26,7 @@ func (r *Registry) Run(ctx context.Context) error {
 }
 
 func (r *Registry) reconcileVolumes(ctx context.Context) time.Duration {
+	r.rescanBackups(ctx)
 	work := r.withVolumes.Take(ctx, r.Hub)
 	v := r.View()
 	for j := range v.VolumeJobs() {

@@ -33,6 +33,7 @@ func (e Explainer) App(a *model.App) *model.Why {
 		}
 	}
 	w.explainVolumes(a)
+	w.adviseOnFormerReplicas(a)
 	w.room(a)
 	if strings.Contains(a.StatusReason, "muster app recover") {
 		w.recover(a)

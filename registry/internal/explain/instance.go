@@ -81,6 +81,9 @@ func (w answer) instance(i *model.Instance, n *model.Node) {
 		w.advise(model.Remedy{Title: "Wait", Text: "wait for its node, which brings it back, or launch another one"})
 		w.terminate(i, "or give it up: %s")
 	case model.Unknown:
+		if w.explainFormerReplica(i) {
+			return
+		}
 		w.because("its node runs it, but the server has no record of it: %s", i.StatusReason)
 		w.adopt(i.ID, "manage it: %s")
 		w.terminate(i, "or terminate it: %s")

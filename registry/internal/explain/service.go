@@ -95,6 +95,9 @@ func (w answer) service(s *model.Service) {
 		w.because("%s", orNothing(s.StatusReason))
 		w.crashes(s)
 	case model.ServiceUnknown:
+		if w.explainFormerReplica(w.View.AnyInstance(s.InstanceID)) {
+			return
+		}
 		w.because("%s", orNothing(s.StatusReason))
 		w.because("its process and its node port stay unchanged until you decide; until then it is not in the " +
 			"discovery feed")

@@ -89,8 +89,7 @@ func (r *Registry) SettleRestore(ctx context.Context) error {
 		}
 		w.Condition(&model.Condition{
 			Name: model.Restored, Status: model.Holds, Since: state.Stamp(r.Opts.Now()),
-			Reason: fmt.Sprintf("the database was restored to revision %d (%s); "+
-				"instances and services created after that revision are listed as UNKNOWN: adopt or terminate them",
+			Reason: fmt.Sprintf("the database was restored to revision %d (%s)",
 				last.Revision, last.Reason),
 		})
 		return nil

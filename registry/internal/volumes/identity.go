@@ -49,11 +49,12 @@ func reportedIdentities(
 	all := expectedIdentities(v, n)
 	for _, d := range directories {
 		o := all[d.Name]
-		if isTemporary(v, d.Name) || o.ID != d.ID && IsSupersededID(v, n, d.Name, o.ID) {
+		if IsTemporary(v, d.Name) || o.ID != d.ID && IsSupersededID(v, n, d.Name, o.ID) {
 			o = model.VolumeIdentity{}
 		}
 		o.ID = cmp.Or(o.ID, d.ID)
 		o.Found, o.Empty = d.ID, d.Empty
+		o.Mounted, o.Swapped = d.Mounted, d.Swapped
 		o.Used = o.Used || !d.Empty
 		o.HadFiles = o.ID == "" && (o.HadFiles || !d.Empty)
 		all[d.Name] = o
@@ -61,11 +62,12 @@ func reportedIdentities(
 	for name, o := range all {
 		o.Name = name
 		if _, exists := slices.BinarySearch(listed, name); !exists {
-			ordered := slices.Contains(n.RemovingVolumes, name) || isTemporary(v, name) || IsSetAside(v, n.UID, name)
+			ordered := slices.Contains(n.RemovingVolumes, name) || IsTemporary(v, name) || IsSetAside(v, n.UID, name)
 			if ordered || !o.Used || IsSupersededID(v, n, name, o.ID) {
 				continue
 			}
 			o.Found, o.Empty = "", false
+			o.Mounted, o.Swapped = false, false
 		}
 		out = append(out, o)
 	}
@@ -208,7 +210,7 @@ func volumeAssignments(v View, n *model.Node, instances []*model.Assignment) []*
 		names = append(names, NamesOf(i.Volumes)...)
 	}
 	for _, name := range core.Sorted(names) {
-		if o := n.VolumeIdentity(name); !isTemporary(v, name) {
+		if o := n.VolumeIdentity(name); !IsTemporary(v, name) {
 			out = append(out, &model.VolumeAssignment{
 				Name:       name,
 				ID:         o.ID,

@@ -17,7 +17,8 @@ func IsInJob(j *model.VolumeJob, name string) bool {
 // TemporaryPrefix begins the names of the volumes into which jobs download. tendVolumes removes them afterwards.
 func TemporaryPrefix(v View) string { return "muster-" + state.ShortID(v.Meta().ClusterUID) + "-job-" }
 
-func isTemporary(v View, name string) bool { return strings.HasPrefix(name, TemporaryPrefix(v)) }
+// IsTemporary reports whether a job has created a volume for its download.
+func IsTemporary(v View, name string) bool { return strings.HasPrefix(name, TemporaryPrefix(v)) }
 
 // TemporaryName returns the name under which a job downloads its volume number k.
 func TemporaryName(v View, j *model.VolumeJob, k int) string {

@@ -51,16 +51,37 @@ func trueHolders(v View, name string) []*model.Node {
 }
 
 // missingText continues "the volume NAME" for a status other than PRESENT.
-func missingText(n *model.Node, name string, status model.VolumeStatus) string {
-	if status == model.VolumeMissing {
-		return fmt.Sprintf("is missing on node %s: mount its disk there", n.ID)
+func missingText(v View, n *model.Node, name string, status model.VolumeStatus) string {
+	text, accept := "is missing on node "+string(n.ID), "muster volume accept "+name
+	switch o, user := n.VolumeIdentity(name), v.UserOfFormerDirectory(n, name); {
+	case user != nil:
+		return fmt.Sprintf("%s, and %s still uses the former directory: put that back, or run %s, copy its files "+
+			"to volumes/%s (not a symbolic link), and run %s", text, user.Name, stopCommand(v, user), name, accept)
+	case status == model.VolumeMissing:
+		return text + ": mount its disk there (a symbolic link is not followed)"
+	case o.Empty && o.Mounted:
+		return text + ", and the disk in its place is empty: check that it is the right one"
+	case o.Empty:
+		return text + ", and an empty directory is in its place: mount its disk there"
+	case o.Swapped:
+		return text + ", and the directory in its place may lack the last writes, because the volume was moved " +
+			"while in use: put the former one back, or copy its files again and run " + accept
+	case o.Mounted:
+		return text + ", and the disk in its place does not have its id: if that has the right files, run " + accept
 	}
-	kind := "another directory"
-	if n.VolumeIdentity(name).Empty {
-		kind = "an empty directory"
+	return text + ", and another directory is in its place: mount its disk there, or run " + accept +
+		" to use that directory"
+}
+
+// stopCommand returns the command that stops an instance so that nothing replaces it.
+func stopCommand(v View, i *model.Instance) string {
+	if a := AppOf(v, i); a != nil {
+		return "muster app stop " + core.AppPath(a) + " --wait"
 	}
-	return fmt.Sprintf("is missing on node %s, and %s is in its place: mount its disk there, or run muster volume "+
-		"accept %s to use that directory", n.ID, kind, name)
+	if i.Status == model.Unknown {
+		return "muster instance terminate " + string(i.ID)
+	}
+	return "muster instance stop " + string(i.ID)
 }
 
 // whereMissing returns missingText for a HEALTHY node that should have a volume, or "".
@@ -70,7 +91,7 @@ func whereMissing(v View, name string) string {
 			continue
 		}
 		if status := volumeStatus(v, n, name); status != model.VolumePresent {
-			return missingText(n, name, status)
+			return missingText(v, n, name, status)
 		}
 	}
 	return ""
@@ -80,7 +101,7 @@ func whereMissing(v View, name string) string {
 func MissingOnNode(v View, n *model.Node, volumes []string) string {
 	for _, name := range volumes {
 		if status := DirectoryStatus(v, n, name); status != model.VolumePresent {
-			return "the volume " + name + " " + missingText(n, name, status)
+			return "the volume " + name + " " + missingText(v, n, name, status)
 		}
 	}
 	return ""
@@ -94,7 +115,7 @@ func MissingConditions(v View, n *model.Node) (out []model.NodeCondition) {
 			continue
 		}
 		c := model.NodeCondition{Code: model.MissingVolume, Object: o.Name}
-		c.Message = "the volume " + o.Name + " " + missingText(n, o.Name, status) + ". If the data is lost, "
+		c.Message = "the volume " + o.Name + " " + missingText(v, n, o.Name, status) + ". If the data is lost, "
 		if len(appMountsOf(v, o.Name, "")) > 0 {
 			c.Message += "run muster app recover for its app"
 		} else {
@@ -107,7 +128,8 @@ func MissingConditions(v View, n *model.Node) (out []model.NodeCondition) {
 }
 
 // AcceptVolume makes the directory that is in the place of a volume the volume. Apps that wait for it start.
-// CONFLICT: the volume is not REPLACED, or a job uses it.
+// CONFLICT: the volume is not REPLACED, a job or a running instance uses it, or the directory is empty and Empty
+// is not set.
 func (r *Registry) AcceptVolume(ctx context.Context, in model.AcceptVolumeInput) (*model.Volume, int64, error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
 		return nil, 0, err
@@ -121,7 +143,7 @@ func (r *Registry) AcceptVolume(ctx context.Context, in model.AcceptVolumeInput)
 		if err != nil {
 			return err
 		}
-		if err := checkAcceptable(v, n, in.Name); err != nil {
+		if err := checkAcceptable(v, n, in.Name, in.Empty); err != nil {
 			return err
 		}
 		found := FoundIdentity(n, in.Name)
@@ -149,9 +171,9 @@ func (r *Registry) AcceptVolume(ctx context.Context, in model.AcceptVolumeInput)
 	return out, revision, nil
 }
 
-func checkAcceptable(v View, n *model.Node, name string) error {
+func checkAcceptable(v View, n *model.Node, name string, allowEmpty bool) error {
 	const delay = "A node reports a new directory within a few seconds"
-	switch status := volumeStatus(v, n, name); {
+	switch status, user := volumeStatus(v, n, name), v.UserOfFormerDirectory(n, name); {
 	case n.Status != model.Healthy:
 		return model.Errorf(model.Conflict, "node %s is %s, so its directories are unknown: wait for it",
 			n.ID, n.Status)
@@ -163,6 +185,13 @@ func checkAcceptable(v View, n *model.Node, name string) error {
 	case status == model.VolumePresent:
 		return model.Errorf(model.Conflict, "node %s has the volume %s itself, so there is nothing to accept. %s",
 			n.ID, name, delay)
+	case user != nil:
+		return model.Errorf(model.Conflict, "%s still uses the former directory of the volume %s: run %s, and "+
+			"copy its files again first", user.Name, name, stopCommand(v, user))
+	case n.VolumeIdentity(name).Empty && !allowEmpty:
+		return model.Errorf(model.Conflict, "the directory in the place of the volume %s on node %s is empty: put "+
+			"the data there, or return to a backup with muster app recover or muster volume restore. To continue "+
+			"without the data, add --empty", name, n.ID)
 	}
 	return nil
 }

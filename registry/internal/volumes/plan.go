@@ -77,6 +77,7 @@ func ReviewChange(v View, before, a *model.App, release *model.Release) *Review 
 	if before == nil {
 		c.warnOfPredecessor()
 	}
+	c.warnOfEndedBackups()
 	c.warnOfMigration()
 	c.warnOfTmp()
 	return c

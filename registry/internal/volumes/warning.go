@@ -32,7 +32,20 @@ func sharedAdvice(m model.VolumeMount) string {
 	return fmt.Sprintf("mount it as --volume %s:%s:%s", m.Name, m.Path, mode)
 }
 
+// separateAdvice names a volume to use instead of a shared one: if possible, the one with the app's data at that path.
 func (c *Review) separateAdvice(m replicaMount) string {
+	ofImage := model.VolumeMount{Name: model.ImageVolume(ReplicaPrefix(c.app, 1), m.Path), Path: m.Path}
+	for _, own := range append(slices.Clone(c.before), replicaMount{ofImage, 1}) {
+		switch {
+		case own.Path != m.Path || own.hasSourceOf(m) || !c.exists(own):
+		case own.number > 0 && c.app.Replicas > 1:
+			return fmt.Sprintf("deploy %s without a volume at %s, so that each replica keeps its own, such as %s",
+				core.AppPath(c.app), m.Path, own.Name)
+		default:
+			return fmt.Sprintf("keep the app's own data with muster deploy %s --volume %s:%s",
+				core.AppPath(c.app), own.source(), m.Path)
+		}
+	}
 	return fmt.Sprintf("give the app its own volume with muster deploy %s --volume %s:%s",
 		core.AppPath(c.app), model.ImageVolume(strings.ReplaceAll(core.AppPath(c.app), "/", "."), m.Path), m.Path)
 }
@@ -150,6 +163,30 @@ func (c *Review) warnOfPredecessor() {
 			Avoid: fmt.Sprintf("run muster deploy %s with --volume %s:PATH", core.AppPath(c.app), left[0]),
 		})
 	}
+}
+
+// warnOfEndedBackups warns an app that says nothing about backups, and takes over volumes that were backed up.
+func (c *Review) warnOfEndedBackups() {
+	var names []string
+	for _, m := range c.after {
+		o := c.v.VolumeRecord(m.Name)
+		if o == nil || len(o.Backups) == 0 && o.Every == 0 || slices.ContainsFunc(c.before, m.hasSourceOf) {
+			continue
+		}
+		if c.exists(m) && len(appMountsOf(c.v, m.Name, c.app.ID)) == 0 { // otherwise that app's settings apply
+			names = append(names, m.Name)
+		}
+	}
+	if len(names) == 0 || c.app.Backup.BackupEvery != nil {
+		return
+	}
+	c.warn(model.Warning{
+		Code: model.WarnVolumeNotBackedUp,
+		Message: fmt.Sprintf("the backups of %s do not continue, because %s has no schedule",
+			strings.Join(names, ", "), core.AppPath(c.app)),
+		Avoid:       "run muster deploy " + core.AppPath(c.app) + " --backup-every 1h, with any other former backup settings",
+		Acknowledge: "deploy with --backup-every 0s",
+	})
 }
 
 // warnOfMigration warns of a beforeDeploy that will run without the separate volumes of the replicas.

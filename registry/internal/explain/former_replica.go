@@ -1,0 +1,41 @@
+package explain
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+var replicaName = regexp.MustCompile(`^(.+)-[1-9][0-9]*$`)
+
+// explainFormerReplica advises on an UNKNOWN instance that has the name of an app's replica, and reports whether it is
+// one. Adopted, it would stay outside of its app, and keep that from its volumes.
+func (w answer) explainFormerReplica(i *model.Instance) bool {
+	name := replicaName.FindStringSubmatch(i.Name)
+	if name == nil || i.Status != model.Unknown {
+		return false
+	}
+	for a := range w.View.Apps() {
+		if a.Name == name[1] {
+			w.because("%s has the name of a replica of %s, but the server has no record of it, so the app cannot "+
+				"manage it", i.ID, a.Name)
+			w.terminateFormerReplica(i)
+			return true
+		}
+	}
+	return false
+}
+
+// adviseOnFormerReplicas names the instances for whose end an app waits.
+func (w answer) adviseOnFormerReplicas(a *model.App) {
+	for i := range w.View.InstancesIn(model.Unknown) {
+		if strings.Contains(a.StatusReason, "instance "+string(i.ID)+" ") {
+			w.terminateFormerReplica(i)
+		}
+	}
+}
+
+func (w answer) terminateFormerReplica(i *model.Instance) {
+	w.terminate(i, "deploy the app again if its release is outdated; then let it take over, with the same volumes: %s")
+}

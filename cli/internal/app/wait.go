@@ -21,6 +21,9 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// mountPatience is the time for which a wait tolerates a missing volume, whose disk may just have been mounted.
+const mountPatience = 15 * time.Second
+
 func declareAppWait(f *pflag.FlagSet, w *kit.WaitFlags) {
 	f.BoolVar(&w.Wanted, "wait", false, "show each step until the app is as requested, or its release has failed")
 	f.DurationVar(&w.Timeout, "wait-timeout", 30*time.Minute, "maximum time for --wait")
@@ -86,6 +89,7 @@ type Wait struct {
 	release *client.Release // to be rolled out; nil: none
 	pauses  bool            // the mutation has paused the rollout
 	gone    bool
+	began   time.Time
 }
 
 // Run calls show with each new state of the app. It returns a *WaitError if the app can no longer get there, or if the
@@ -95,6 +99,7 @@ func (w *Wait) Run(ctx context.Context, timeout time.Duration, show func(*client
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer cancel()
+	w.began = time.Now()
 	id, requested := w.App.ID, *w.App
 	events := make(chan *client.App)
 	watching.Go(func() { // if it fails, polling continues
@@ -148,6 +153,9 @@ func (w *Wait) judge(ctx context.Context, requested *client.App) (done bool, err
 		return true, &exit.WaitError{Text: fmt.Sprintf("%s is %s because of a later request", o.Name, o.Status)}
 	case w.release != nil && (o.TargetRelease != w.release.Number || o.Status == model.AppRunning):
 		return w.judgeRelease(ctx)
+	case o.Status == model.AppDegraded && strings.Contains(o.StatusReason, " is missing on node ") &&
+		time.Since(w.began) < mountPatience:
+		return false, nil
 	case o.Status == model.AppDegraded && o.WaitingReplicas > 0 && !waitsForRoom(o):
 		return true, &exit.WaitError{Text: o.Name + " is DEGRADED: " + o.StatusReason}
 	case o.Status == model.AppDegraded && o.WaitingReplicas > 0:

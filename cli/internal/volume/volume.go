@@ -86,10 +86,11 @@ func volumeRemoveCommand(cli *kit.CLI) *cobra.Command {
 const volumeAcceptLong = `Accept the directory that is in the place of a volume, after you have replaced it on
 purpose, such as by a copy on a larger disk. Apps that wait for the volume start with
 that directory, and later backups are made of it. If a disk is just not mounted, mount it
-instead.`
+instead. Stop what still runs with the former directory first.`
 
 func volumeAcceptCommand(cli *kit.CLI) *cobra.Command {
 	var node string
+	var empty bool
 	c := &cobra.Command{
 		Use:   "accept VOLUME",
 		Short: "Accept a directory that you have put in the place of a volume",
@@ -101,12 +102,13 @@ func volumeAcceptCommand(cli *kit.CLI) *cobra.Command {
 				return err
 			}
 			v, err := api.AcceptVolume(c.Context(),
-				model.AcceptVolumeInput{Name: args[0], NodeID: flagvalue.NilIfEmpty(node)})
+				model.AcceptVolumeInput{Name: args[0], NodeID: flagvalue.NilIfEmpty(node), Empty: empty})
 			return finishVolume(cli, v, err)
 		},
 	}
 	c.Flags().StringVar(&node, "node", "",
 		"`NODE` of the directory, by id or uid, if several nodes have a volume of this name")
+	c.Flags().BoolVar(&empty, "empty", false, "also if the directory is empty, so that apps start without their data")
 	return c
 }
 

@@ -135,7 +135,7 @@ function Actions({ name, volume, record }: Row): ReactNode {
           variables={{ name, nodeId: volume.node?.id }}
           {...of}
           command={`muster volume accept ${quoted(name)}`}
-          affects={`apps and backups use the directory on ${volume.node?.id} in place of the former data of ${name}. If its disk is just not mounted, mount it instead`}
+          affects={`apps and backups use the directory on ${volume.node?.id} in place of the former data of ${name}. A copy that was made while an app ran lacks the later writes. If its disk is just not mounted, mount it instead`}
         />
       )}
       {volume?.status === 'PRESENT' && !volume.removing && (

@@ -56,7 +56,11 @@ function PlannedVolumes({ volumes }: Pick<Plan, 'volumes'>): ReactNode {
         { title: 'Path', cell: (v) => <bdi>{v.path}</bdi> },
         { title: 'Volume', cell: (v) => <bdi>{v.volume}</bdi> },
         { title: 'Data', cell: (v) => (v.use === 'NEW' ? 'New and empty' : word(v.use)) },
-        { title: 'Also used by', long: true, cell: (v) => v.sharedWith.join(', ') },
+        {
+          title: 'Also used by',
+          long: true,
+          cell: (v) => v.sharedWith.join(', ') || (v.use === 'SHARED' && 'all replicas'),
+        },
       ]}
     />
   );
@@ -82,6 +86,7 @@ function PlanView({ plan, input, isNew }: Planned & { isNew: boolean }): ReactNo
       )}
       <Warnings warnings={plan.warnings} />
       {plan.volumes.length > 0 && <PlannedVolumes volumes={plan.volumes} />}
+      <h3>Replicas</h3>
       <Table
         label="placements"
         rows={plan.placements.slice(0, 20)}

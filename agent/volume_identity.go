@@ -53,7 +53,7 @@ func (a *Agent) checkVolume(path, id string) error {
 	case err != nil:
 		return fmt.Errorf("the volume %s cannot be used: %w", filepath.Base(path), err)
 	case id != "" && d.ID != id && d.Swapped:
-		return fmt.Errorf("the directory %s was replaced while an instance wrote to the former one: see muster why", path)
+		return fmt.Errorf("%s was replaced while an instance wrote to the former directory: see muster why", path)
 	case id != "" && d.ID != id:
 		return replacedVolume(path)
 	}

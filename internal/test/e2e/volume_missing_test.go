@@ -99,6 +99,7 @@ func TestVolumes_MovedWhileInUse(t *testing.T) {
 	s.mustCLI("app", "stop", "notes", "--wait")
 	onNode(`rm -r "$0/notes"; mkdir "$0/notes"; mount -t tmpfs -o mode=700 none "$0/notes"; mkdir "$0/notes/lost+found"`)
 	s.awaitVolume(model.VolumeReplaced)
+	s.fails("the disk in its place is empty", "volume", "backup", "notes")
 	s.mustCLI("app", "start", "notes")
 	s.mustCLI("app", "recover", "notes")
 	if got := s.in("notes", "echo $(cat /data/rows; ls -A /data; stat -c %a /data)"); got != "late lost+found rows 755" {

@@ -191,7 +191,7 @@ func checkAcceptable(v View, n *model.Node, name string, allowEmpty bool) error 
 	case n.VolumeIdentity(name).Empty && !allowEmpty:
 		return model.Errorf(model.Conflict, "the directory in the place of the volume %s on node %s is empty: put "+
 			"the data there, or return to a backup with muster app recover or muster volume restore. To continue "+
-			"without the data, add --empty", name, n.ID)
+			"without the data, run muster volume accept %[1]s --empty", name, n.ID)
 	}
 	return nil
 }

@@ -184,7 +184,7 @@ func (c *Review) warnOfEndedBackups() {
 		Code: model.WarnVolumeNotBackedUp,
 		Message: fmt.Sprintf("the backups of %s do not continue, because %s has no schedule",
 			strings.Join(names, ", "), core.AppPath(c.app)),
-		Avoid:       "run muster deploy " + core.AppPath(c.app) + " --backup-every 1h, with any other former backup settings",
+		Avoid:       "run muster deploy " + core.AppPath(c.app) + " --backup-every 1h and its other backup settings",
 		Acknowledge: "deploy with --backup-every 0s",
 	})
 }

@@ -210,7 +210,8 @@ func (a *Agent) renameVolume(ctx context.Context, t *volumeTask, o model.JobVolu
 			return err
 		}
 		if d.Mounted {
-			return fmt.Errorf("%s is a mount point: unmount its disk, which keeps its files", filepath.Join(t.dir, o.As))
+			return fmt.Errorf("%s is a mount point: unmount its disk, which keeps its files",
+				filepath.Join(t.dir, o.As))
 		}
 		if err := t.moveVolume(ctx, o.As, o.KeptAs); err != nil {
 			return err

@@ -10431,7 +10431,7 @@ type Mutation {
 
   """
   Makes the directory that is in the place of a REPLACED volume the volume. Fails with CONFLICT for any other status,
-  while an instance runs with the volume, and for an empty directory without ` + "`" + `empty` + "`" + `.
+  while an instance runs with the former directory, and for an empty directory without ` + "`" + `empty` + "`" + `.
   """
   acceptVolume(
     "The volume."

@@ -28,12 +28,13 @@ func appRounds() (updates, requests int) {
 }
 
 // balancedDrain is the --drain-for behind load balancers. On a busy machine they can need longer than the default to
-// check and load their files, so only the whole proof holds them to it.
+// check and load their files, so only the whole proof holds them to it. A replaced replica causes two reloads in a row,
+// and each takes up to 5 s beside the other tests.
 func balancedDrain() string {
 	if isWhole() {
 		return model.DefaultDrainFor.String()
 	}
-	return "10s"
+	return "20s"
 }
 
 func isWhole() bool { return flag.Lookup(wholeApps).Value.String() == "true" }

@@ -35,8 +35,12 @@ func TestJourney(t *testing.T) {
 func (j *journey) deployProjects() {
 	j.muster("image", "import", "postgres", postgresLayout(j.t))
 	j.muster("image", "import", "guestbook", guestbookLayout(j.t))
-	for _, p := range j.projects() {
+	for i, p := range j.projects() {
+		other := []*machine{j.second, j.first}[i] // later steps need a database on each host, which no rule promises
+		j.muster("node", "cordon", other.name)
 		j.muster("deploy", p.db, "--image", "postgres", "--publish", p.dbPort, "--stable-for", "1s", "--stop-grace", "1m")
+		until(j.t, p.db+" has a host", func() bool { return len(j.hostsOf(p.db)) == 1 })
+		j.muster("node", "uncordon", other.name)
 	}
 	for _, p := range j.projects() {
 		j.awaitApp(p.db, model.AppRunning)

@@ -28,7 +28,7 @@ func (v *AcceptVolumeAcceptVolumeAcceptVolumePayload) GetVolume() *Volume { retu
 // AcceptVolumeResponse is returned by AcceptVolume on success.
 type AcceptVolumeResponse struct {
 	// Makes the directory that is in the place of a REPLACED volume the volume. Fails with CONFLICT for any other status,
-	// while an instance runs with the volume, and for an empty directory without `empty`.
+	// while an instance runs with the former directory, and for an empty directory without `empty`.
 	AcceptVolume *AcceptVolumeAcceptVolumeAcceptVolumePayload `json:"acceptVolume"`
 }
 

@@ -165,8 +165,7 @@ func (g *Group) start(leading chan<- bool) (err error) {
 	if err != nil {
 		return err
 	}
-	network := raft.NewNetworkTransportWithLogger(g.streams, pooledStreams, 10*g.Timeout, c.Logger)
-	transport := voteTransport{network, g.Timeout}
+	transport := newRaftTransport(g.streams, g.Timeout, c.Logger)
 	if g.raft, err = raft.NewRaft(c, counter{g}, g.log, g.store, snapshots, transport); err != nil {
 		return errors.Join(err, transport.Close())
 	}

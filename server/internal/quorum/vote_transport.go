@@ -3,6 +3,7 @@ package quorum
 import (
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -14,6 +15,19 @@ const pooledStreams = 3
 type voteTransport struct {
 	*raft.NetworkTransport
 	timeout time.Duration // after which raft asks again by itself
+}
+
+// newRaftTransport returns a transport without pipelining. Raft stops reading a pipeline after a refusal, as at a
+// hand-over. A request that it sends at that moment blocks for ever, and with it replication and Shutdown. The registry
+// appends one entry at a time in any case.
+func newRaftTransport(streams raft.StreamLayer, timeout time.Duration, logger hclog.Logger) voteTransport {
+	return voteTransport{raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream:          streams,
+		MaxPool:         pooledStreams,
+		MaxRPCsInFlight: 1,
+		Timeout:         10 * timeout,
+		Logger:          logger,
+	}), timeout}
 }
 
 func (t voteTransport) RequestPreVote(

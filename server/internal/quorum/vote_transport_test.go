@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -78,5 +79,16 @@ func TestVoteTransport_ReachesARestartedMember(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// A pipeline that raft has stopped reading would keep a server from stopping.
+func TestRaftTransport_HasNoPipeline(t *testing.T) {
+	streams := newStreams(Peer{}, nil, func(string) ID { return "" })
+	streams.mute()
+	transport := newRaftTransport(streams, time.Second, hclog.NewNullLogger())
+	defer transport.Close()
+	if _, err := transport.AppendEntriesPipeline("b", "127.0.0.1:1"); !errors.Is(err, raft.ErrPipelineReplicationNotSupported) {
+		t.Errorf("opening a pipeline: %v", err)
 	}
 }

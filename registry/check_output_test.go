@@ -26,3 +26,29 @@ func TestService_ChecksAndReasonsHideValues(t *testing.T) {
 		}
 	}
 }
+
+// A quick node confirms a removal before the caller's answer is written, which still has the results of the checks.
+func TestCheckOutput_OutlastsTheRemoval(t *testing.T) {
+	w := open(t, setup{})
+	a := &agentOf{node: w.join(t, "a", 4, 4096)}
+	s, _, err := w.DeployService(ctx, model.DeployServiceInput{
+		Name:       "web",
+		InstanceID: &w.launch(t, launch(model.Nano)).ID,
+		Command:    []string{"x"},
+		Checks:     []model.Check{{Name: "tcp", Kind: model.TCPCheck, Port: 80}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.runServices(t, w)
+	a.machines[0].Services[0].Checks = []model.CheckResult{{Name: "tcp", Status: model.CheckOK, Output: "connected"}}
+	a.reports(t, w)
+	if s, _, err = w.RemoveService(ctx, s.ID); err != nil {
+		t.Fatal(err)
+	}
+	a.fetches(t, w)
+	a.machines[0].Services = nil
+	a.reports(t, w)
+	same(t, "the status", model.ServiceRemoved, w.Service(s.ID).Status)
+	same(t, "the output", "connected", w.CheckResults(s)[0].Output)
+}

@@ -50,7 +50,6 @@ func (r *Registry) endServices(v View, w *Writes, i *model.Instance, gone func(*
 		}
 		next := s.Clone()
 		r.fleet.MarkRemoved(next, "its node confirmed that it is gone")
-		r.fleet.CheckOutputs.Forget(s.ID)
 		w.Service(next, next.StatusReason)
 		if s.OwnsInstance && i.Status != model.Terminating {
 			r.fleet.BeginTermination(v, w, i, "its service "+string(s.ID)+" was removed")

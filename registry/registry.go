@@ -27,18 +27,18 @@ import (
 type Registry struct {
 	Deps
 	core       *core.Core
-	network    *network.Registry
-	volumes    *volumes.Registry
-	heartbeats *heartbeats.Registry
-	access     *access.Registry
-	catalog    *catalog.Registry
-	agentcalls *agentcalls.Registry
-	fleet      *fleet.Registry
-	nodesync   *nodesync.Registry
-	discovery  *discovery.Registry
-	apps       *apps.Registry
-	backups    *backups.Registry
-	insight    *insight.Registry
+	network    *network.Area
+	volumes    *volumes.Area
+	heartbeats *heartbeats.Area
+	access     *access.Area
+	catalog    *catalog.Area
+	agentcalls *agentcalls.Area
+	fleet      *fleet.Area
+	nodesync   *nodesync.Area
+	discovery  *discovery.Area
+	apps       *apps.Area
+	backups    *backups.Area
+	insight    *insight.Area
 }
 
 // connectAreas creates the areas. Each calls only areas that are created before it.

@@ -13,7 +13,7 @@ import (
 // has expired.
 //
 // It compares the hashes of secrets in constant time, so the duration reveals nothing about them.
-func (r *Registry) Authenticate(text, addr string) (model.Principal, error) {
+func (r *Area) Authenticate(text, addr string) (model.Principal, error) {
 	if strings.HasPrefix(text, "muster-join_") {
 		return r.authenticateToken(text, addr)
 	}
@@ -33,7 +33,7 @@ func (r *Registry) Authenticate(text, addr string) (model.Principal, error) {
 }
 
 // keyOf returns the active key that belongs to a text, and the number of its secret that the text contains.
-func (r *Registry) keyOf(text string) (*model.AccessKey, int64, error) {
+func (r *Area) keyOf(text string) (*model.AccessKey, int64, error) {
 	presented, err := auth.ParseKey(text)
 	if err != nil {
 		return nil, 0, err
@@ -73,7 +73,7 @@ func renewal(k *model.AccessKey) string {
 }
 
 // Opens reports whether a text is an active access key. It does not count as a use of the key.
-func (r *Registry) Opens(text string) bool {
+func (r *Area) Opens(text string) bool {
 	_, _, err := r.keyOf(text)
 	return err == nil
 }
@@ -98,9 +98,9 @@ func principalOf(k *model.AccessKey, secret int64, addr string) model.Principal 
 }
 
 // Admitted reports whether the key or token of an authenticated principal is still valid.
-func (r *Registry) Admitted(p model.Principal) bool { return r.IsAdmitted(r.View(), p) }
+func (r *Area) Admitted(p model.Principal) bool { return r.IsAdmitted(r.View(), p) }
 
-func (r *Registry) authenticateToken(text, addr string) (model.Principal, error) {
+func (r *Area) authenticateToken(text, addr string) (model.Principal, error) {
 	presented, err := auth.ParseJoinToken(text)
 	if err != nil {
 		return model.Principal{}, err

@@ -7,7 +7,7 @@ import (
 )
 
 // Authorities returns the cluster's certificate authorities, newest first. It returns none when the server has no TLS.
-func (r *Registry) Authorities() []*model.CertificateAuthority {
+func (r *Area) Authorities() []*model.CertificateAuthority {
 	if r.Certificates == nil {
 		return []*model.CertificateAuthority{}
 	}
@@ -16,7 +16,7 @@ func (r *Registry) Authorities() []*model.CertificateAuthority {
 
 // RotateAuthority replaces the certificate authority by a new one with a new key. It returns CONFLICT when the server
 // has no TLS, or when a pin is given and the present authority has another one.
-func (r *Registry) RotateAuthority(ctx context.Context, pin string) ([]*model.CertificateAuthority, int64, error) {
+func (r *Area) RotateAuthority(ctx context.Context, pin string) ([]*model.CertificateAuthority, int64, error) {
 	if r.Certificates == nil {
 		return nil, 0, model.Errorf(model.Conflict, "this server runs without TLS and has no certificate authority")
 	}

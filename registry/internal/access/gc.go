@@ -7,7 +7,7 @@ import (
 )
 
 // CollectGarbage deletes expired secrets, and the keys and tokens that are past their retention.
-func (r *Registry) CollectGarbage(v View, w *Writes, now time.Time) {
+func (r *Area) CollectGarbage(v View, w *Writes, now time.Time) {
 	for _, k := range r.endedKeys(v, now) {
 		w.ForgetKey(k, "ended a while ago")
 	}
@@ -23,7 +23,7 @@ func (r *Registry) CollectGarbage(v View, w *Writes, now time.Time) {
 
 // endedKeys returns the revoked and expired keys whose retention has ended. Sessions, of which there can be many, are
 // retained for a shorter time; the audit still has the sign-ins.
-func (r *Registry) endedKeys(v View, now time.Time) (due []*model.AccessKey) {
+func (r *Area) endedKeys(v View, now time.Time) (due []*model.AccessKey) {
 	for k := range v.Keys() {
 		at := k.RevokedAt
 		if at == nil {
@@ -42,7 +42,7 @@ func (r *Registry) endedKeys(v View, now time.Time) (due []*model.AccessKey) {
 
 // endedOverlaps returns the active keys whose former secret has expired. Deleting that secret is a change, which closes
 // the streams that it opened.
-func (r *Registry) endedOverlaps(v View, now time.Time) (due []*model.AccessKey) {
+func (r *Area) endedOverlaps(v View, now time.Time) (due []*model.AccessKey) {
 	for k := range v.Keys() {
 		if k.FormerUntil != nil && !now.Before(*k.FormerUntil) && k.StatusAt(now) == model.KeyActive {
 			due = append(due, k)
@@ -51,7 +51,7 @@ func (r *Registry) endedOverlaps(v View, now time.Time) (due []*model.AccessKey)
 	return due
 }
 
-func (r *Registry) endedTokens(v View, now time.Time) (due []*model.JoinToken) {
+func (r *Area) endedTokens(v View, now time.Time) (due []*model.JoinToken) {
 	for t := range v.Tokens() {
 		if now.Sub(t.ExpiresAt) >= r.Opts.KeepAudit {
 			due = append(due, t)

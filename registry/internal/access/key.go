@@ -12,7 +12,7 @@ import (
 )
 
 // AccessKeys returns a page of the keys in order of their number.
-func (r *Registry) AccessKeys(page model.PageInput) (*model.AccessKeyConnection, error) {
+func (r *Area) AccessKeys(page model.PageInput) (*model.AccessKeyConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func (r *Registry) AccessKeys(page model.PageInput) (*model.AccessKeyConnection,
 
 // CreateAccessKey creates a key and returns it with its text, which is not stored and cannot be read again. A repeated
 // requestId returns the same key without its text.
-func (r *Registry) CreateAccessKey(
+func (r *Area) CreateAccessKey(
 	ctx context.Context, in model.CreateAccessKeyInput,
 ) (k *model.AccessKey, text string, revision int64, err error) {
 	if err := in.Validate(r.Opts.Now()); err != nil {
@@ -81,7 +81,7 @@ func (r *Registry) CreateAccessKey(
 	return k, text, revision, nil
 }
 
-func (r *Registry) newKey(
+func (r *Area) newKey(
 	v View, by model.Principal, name string, role model.Role, secret auth.Secret,
 ) *model.AccessKey {
 	return &model.AccessKey{
@@ -96,7 +96,7 @@ func keyText(id model.KeyID, secret auth.Secret) string {
 
 // RevokeAccessKey revokes a key and closes every stream that it opened. This cannot be undone. Revoking a revoked key
 // changes nothing. CONFLICT: it is the last valid ADMIN key.
-func (r *Registry) RevokeAccessKey(ctx context.Context, id model.KeyID) (*model.AccessKey, int64, error) {
+func (r *Area) RevokeAccessKey(ctx context.Context, id model.KeyID) (*model.AccessKey, int64, error) {
 	return r.changeKey(ctx, id, func(v View, w *Writes, k *model.AccessKey) (*model.AccessKey, error) {
 		if k.RevokedAt != nil {
 			return k, nil
@@ -112,7 +112,7 @@ func (r *Registry) RevokeAccessKey(ctx context.Context, id model.KeyID) (*model.
 }
 
 // RevokeKey writes a key as revoked, and returns that copy.
-func (r *Registry) RevokeKey(w *Writes, k *model.AccessKey, reason string) *model.AccessKey {
+func (r *Area) RevokeKey(w *Writes, k *model.AccessKey, reason string) *model.AccessKey {
 	next := k.Clone()
 	next.RevokedAt = new(state.Stamp(r.Opts.Now()))
 	next.FormerHash, next.FormerUntil = "", nil
@@ -121,7 +121,7 @@ func (r *Registry) RevokeKey(w *Writes, k *model.AccessKey, reason string) *mode
 }
 
 // lastAdmin reports whether k is the only valid ADMIN key that does not expire.
-func (r *Registry) lastAdmin(v View, k *model.AccessKey) bool {
+func (r *Area) lastAdmin(v View, k *model.AccessKey) bool {
 	if k.Role != model.Admin || k.ExpiresAt != nil {
 		return false
 	}
@@ -135,7 +135,7 @@ func (r *Registry) lastAdmin(v View, k *model.AccessKey) bool {
 
 // RotateAccessKey gives a key a new secret. The old secret stays valid for the overlap, so that its holders can change
 // over. An overlap of 0 revokes it at once and closes its streams.
-func (r *Registry) RotateAccessKey(
+func (r *Area) RotateAccessKey(
 	ctx context.Context, id model.KeyID, overlap time.Duration,
 ) (k *model.AccessKey, text string, revision int64, err error) {
 	if overlap < 0 || overlap > model.MaxKeyOverlap {
@@ -157,7 +157,7 @@ func (r *Registry) RotateAccessKey(
 	return k, keyText(k.ID, secret), revision, nil
 }
 
-func (r *Registry) rotate(w *Writes, k *model.AccessKey, secret auth.Secret, overlap time.Duration) *model.AccessKey {
+func (r *Area) rotate(w *Writes, k *model.AccessKey, secret auth.Secret, overlap time.Duration) *model.AccessKey {
 	next := k.Clone()
 	next.FormerHash, next.FormerUntil = "", nil
 	if overlap > 0 {
@@ -169,7 +169,7 @@ func (r *Registry) rotate(w *Writes, k *model.AccessKey, secret auth.Secret, ove
 	return next
 }
 
-func (r *Registry) changeKey(
+func (r *Area) changeKey(
 	ctx context.Context, id model.KeyID, change func(View, *Writes, *model.AccessKey) (*model.AccessKey, error),
 ) (*model.AccessKey, int64, error) {
 	if err := model.CheckID("id", string(id)); err != nil {
@@ -196,7 +196,7 @@ func (r *Registry) changeKey(
 
 // RecoverAdminKey creates another ADMIN key of that name and returns its text. It is for operators who can start the
 // server but have lost their key.
-func (r *Registry) RecoverAdminKey(ctx context.Context, name string) (string, error) {
+func (r *Area) RecoverAdminKey(ctx context.Context, name string) (string, error) {
 	secret := auth.NewSecret()
 	by := model.Principal{Name: core.SystemActor.Name, Action: "newAdminKey"}
 	var made *model.AccessKey
@@ -214,7 +214,7 @@ func (r *Registry) RecoverAdminKey(ctx context.Context, name string) (string, er
 // EnsureAdminKey creates an ADMIN key of that name if there is no valid one, and returns its text. If the valid one has
 // that name and was never used, its text may be lost, so it gets a new secret. Otherwise nothing changes and the result
 // is "".
-func (r *Registry) EnsureAdminKey(ctx context.Context, name string) (string, error) {
+func (r *Area) EnsureAdminKey(ctx context.Context, name string) (string, error) {
 	secret := auth.NewSecret()
 	var made *model.AccessKey
 	_, err := r.Commits.Submit(ctx, core.SystemActor, func(v View, w *Writes) error {

@@ -9,7 +9,7 @@ import (
 )
 
 // CheckServerToken returns FORBIDDEN unless a server may join with the caller's token. id identifies that server.
-func (r *Registry) CheckServerToken(ctx context.Context, id string) error {
+func (r *Area) CheckServerToken(ctx context.Context, id string) error {
 	_, _, err := serverToken(r.View(), model.PrincipalOf(ctx), id)
 	return err
 }
@@ -30,7 +30,7 @@ func serverToken(v View, p model.Principal, id string) (t *model.JoinToken, repe
 }
 
 // UseServerToken records that a server joins with the caller's token. A repeated call uses the token only once.
-func (r *Registry) UseServerToken(ctx context.Context, name, id string) error {
+func (r *Area) UseServerToken(ctx context.Context, name, id string) error {
 	p := model.PrincipalOf(ctx)
 	_, err := r.Mutate(ctx, func(v View, w *Writes) error {
 		t, repeated, err := serverToken(v, p, id)

@@ -38,7 +38,7 @@ type signIn struct {
 
 // CreateSignIn returns a code that signs a browser in once, with the caller's permissions. LIMIT: there are too many
 // unused codes.
-func (r *Registry) CreateSignIn(ctx context.Context, ttl time.Duration) (code string, expires time.Time, err error) {
+func (r *Area) CreateSignIn(ctx context.Context, ttl time.Duration) (code string, expires time.Time, err error) {
 	if ttl <= 0 || ttl > maxSignInTTL {
 		return "", expires, model.InvalidField("ttl", "%s is not between 1s and %s", ttl, maxSignInTTL)
 	}
@@ -89,7 +89,7 @@ func (c *signIns) take(hash string) (signIn, bool) {
 
 // RedeemSignIn exchanges a code for the text of an access key. The key is valid for 12 hours, but not longer than the
 // key that created the code. UNAUTHENTICATED: the code is invalid, used or expired.
-func (r *Registry) RedeemSignIn(ctx context.Context, code, addr string) (string, error) {
+func (r *Area) RedeemSignIn(ctx context.Context, code, addr string) (string, error) {
 	ended := model.Errorf(model.Unauthenticated,
 		"this link was already used or has expired: create a new one with muster console or muster playground")
 	presented, err := auth.ParseKey(code)
@@ -139,7 +139,7 @@ func sessionParent(v View, by model.Principal) model.KeyID {
 }
 
 // sessions returns the number of active sessions of a key.
-func (r *Registry) sessions(v View, parent model.KeyID) int {
+func (r *Area) sessions(v View, parent model.KeyID) int {
 	now := r.Opts.Now()
 	return core.Count(state.Where(v.Keys(),
 		func(k *model.AccessKey) bool { return k.Parent == parent && k.StatusAt(now) == model.KeyActive }))
@@ -147,7 +147,7 @@ func (r *Registry) sessions(v View, parent model.KeyID) int {
 
 // SignOut revokes the session that the caller presents. CONFLICT: the caller presents an access key, which others may
 // use, too.
-func (r *Registry) SignOut(ctx context.Context) error {
+func (r *Area) SignOut(ctx context.Context) error {
 	_, _, err := r.changeKey(ctx, model.PrincipalOf(ctx).Key,
 		func(_ View, w *Writes, k *model.AccessKey) (*model.AccessKey, error) {
 			if k.Parent == "" {
@@ -161,7 +161,7 @@ func (r *Registry) SignOut(ctx context.Context) error {
 }
 
 // endSessions revokes the active sessions of a key.
-func (r *Registry) endSessions(v View, w *Writes, parent model.KeyID, reason string) {
+func (r *Area) endSessions(v View, w *Writes, parent model.KeyID, reason string) {
 	now := r.Opts.Now()
 	for k := range v.Keys() {
 		if k.Parent == parent && k.StatusAt(now) == model.KeyActive {

@@ -14,7 +14,7 @@ import (
 )
 
 // JoinTokens returns the join tokens that have not expired, in order of their number.
-func (r *Registry) JoinTokens() []*model.JoinToken {
+func (r *Area) JoinTokens() []*model.JoinToken {
 	now := r.Opts.Now()
 	tokens := slices.Collect(state.Where(r.View().Tokens(),
 		func(t *model.JoinToken) bool { return now.Before(t.ExpiresAt) }))
@@ -25,7 +25,7 @@ func (r *Registry) JoinTokens() []*model.JoinToken {
 }
 
 // CreateJoinToken creates a join token and returns it with its text, which is not stored and cannot be read again.
-func (r *Registry) CreateJoinToken(
+func (r *Area) CreateJoinToken(
 	ctx context.Context, in model.CreateJoinTokenInput,
 ) (t *model.JoinToken, text string, revision int64, err error) {
 	if err := in.Validate(); err != nil {
@@ -63,7 +63,7 @@ func (r *Registry) CreateJoinToken(
 }
 
 // RevokeJoinToken deletes a join token. Nodes that joined with it keep their keys.
-func (r *Registry) RevokeJoinToken(ctx context.Context, id model.TokenID) (*model.JoinToken, int64, error) {
+func (r *Area) RevokeJoinToken(ctx context.Context, id model.TokenID) (*model.JoinToken, int64, error) {
 	if err := model.CheckID("id", string(id)); err != nil {
 		return nil, 0, err
 	}
@@ -84,7 +84,7 @@ func (r *Registry) RevokeJoinToken(ctx context.Context, id model.TokenID) (*mode
 // JoinNode gives the machine that presents a join token a uid, a key and a certificate. A machine that repeats the
 // call, because it did not receive the answer, is recognised by its public key and uses the token only once. FORBIDDEN:
 // the token has no uses left; ALREADY_EXISTS: another machine has the name.
-func (r *Registry) JoinNode(ctx context.Context, in model.JoinNodeInput) (*model.Joined, error) {
+func (r *Area) JoinNode(ctx context.Context, in model.JoinNodeInput) (*model.Joined, error) {
 	if err := in.Validate(); err != nil {
 		return nil, err
 	}
@@ -152,7 +152,7 @@ type newcomer struct {
 
 // reissued rotates the key that a machine already got with this token, because it may not have received the text. It
 // returns nil when there is no such active key. CONFLICT: the machine joined under another name.
-func (r *Registry) reissued(v View, w *Writes, t *model.JoinToken, who newcomer) (*model.AccessKey, error) {
+func (r *Area) reissued(v View, w *Writes, t *model.JoinToken, who newcomer) (*model.AccessKey, error) {
 	for _, use := range t.Used {
 		k := v.Key(use.Key)
 		if use.Machine != who.machine || k == nil || r.KeyStatus(k) != model.KeyActive {
@@ -177,7 +177,7 @@ func usersOf(t *model.JoinToken) string {
 }
 
 // nameIsFree returns ALREADY_EXISTS for a name that a node has or that is reserved for a machine that joined.
-func (r *Registry) nameIsFree(v View, id model.NodeID) error {
+func (r *Area) nameIsFree(v View, id model.NodeID) error {
 	const choice = "if this is the same machine after a reinstallation, run muster node forget %s first; if not, " +
 		"give this machine another --id"
 	for n := range v.NodesNamed(id) {
@@ -200,7 +200,7 @@ func (r *Registry) nameIsFree(v View, id model.NodeID) error {
 
 // AwaitedNodeKeys walks the active keys of machines that joined but have no record as a node. id is the node's id or
 // uid.
-func (r *Registry) AwaitedNodeKeys(v View, id string) iter.Seq[*model.AccessKey] {
+func (r *Area) AwaitedNodeKeys(v View, id string) iter.Seq[*model.AccessKey] {
 	return state.Where(v.Keys(), func(k *model.AccessKey) bool {
 		return k.NodeUID != "" && (string(k.NodeUID) == id || slices.Contains(k.Scope.Nodes, id)) &&
 			r.KeyStatus(k) == model.KeyActive && v.NodeByUID(k.NodeUID) == nil
@@ -219,7 +219,7 @@ func machineOf(csr string) (string, error) {
 }
 
 // RenewCertificate issues a new certificate to the node that the caller's key belongs to.
-func (r *Registry) RenewCertificate(ctx context.Context, csr string) (*model.Certificates, error) {
+func (r *Area) RenewCertificate(ctx context.Context, csr string) (*model.Certificates, error) {
 	p := model.PrincipalOf(ctx)
 	switch {
 	case p.NodeUID == "":

@@ -132,7 +132,7 @@ func (d *agentRequests) answer(in *model.AgentAnswerInput) bool {
 // AgentRequests passes the server's requests for a node's agent to yield. It returns when ctx ends, when yield fails,
 // or with CONFLICT when a newer connection of the node replaces this one. UNKNOWN_NODE: the agent must register again;
 // SUPERSEDED: it must stop.
-func (r *Registry) AgentRequests(
+func (r *Area) AgentRequests(
 	ctx context.Context, uid model.NodeUID, incarnation int64, yield func(*model.AgentRequest) error,
 ) error {
 	node, err := r.CallingNode(ctx, r.View(), uid, incarnation)
@@ -161,7 +161,7 @@ func (r *Registry) AgentRequests(
 }
 
 // AnswerAgentRequest delivers the answer of an agent and reports whether a caller still waited for it.
-func (r *Registry) AnswerAgentRequest(ctx context.Context, in model.AgentAnswerInput) (wanted bool, err error) {
+func (r *Area) AnswerAgentRequest(ctx context.Context, in model.AgentAnswerInput) (wanted bool, err error) {
 	if err := in.Validate(); err != nil {
 		return false, err
 	}

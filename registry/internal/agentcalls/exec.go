@@ -11,7 +11,7 @@ import (
 // Exec has the agent of an instance's node run a command in the instance and connect its streams to the session that
 // the request names. It returns the node after the agent has accepted. The audit records the command. CONFLICT: the
 // instance does not run; UNAVAILABLE: the agent is not connected or does not answer.
-func (r *Registry) Exec(ctx context.Context, id model.InstanceID, request model.ExecRequest) (model.NodeUID, error) {
+func (r *Area) Exec(ctx context.Context, id model.InstanceID, request model.ExecRequest) (model.NodeUID, error) {
 	if err := model.CheckID("id", string(id)); err != nil {
 		return "", err
 	}

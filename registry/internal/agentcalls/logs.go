@@ -63,7 +63,7 @@ func (c *readers) leave(uid model.NodeUID) {
 // InstanceLogs passes the console output of an instance to yield, piece by piece. Without Follow it ends at the present
 // end of the log, with Follow when the instance is terminated. The last piece has End set. UNAVAILABLE: the node cannot
 // be reached; continue later after the place of the last piece.
-func (r *Registry) InstanceLogs(
+func (r *Area) InstanceLogs(
 	ctx context.Context, in model.InstanceLogsInput, yield func(*model.LogPiece) error,
 ) error {
 	after, err := in.Validate()
@@ -89,7 +89,7 @@ func (r *Registry) InstanceLogs(
 
 // ServiceLogs does the same as InstanceLogs for the standard output and error of a service. With Follow it ends when
 // the service is removed.
-func (r *Registry) ServiceLogs(
+func (r *Area) ServiceLogs(
 	ctx context.Context, id model.ServiceID, in model.InstanceLogsInput, yield func(*model.LogPiece) error,
 ) error {
 	if err := model.CheckID("id", string(id)); err != nil {
@@ -112,7 +112,7 @@ func (r *Registry) ServiceLogs(
 }
 
 // readLog reads a log if the limits on open log streams permit it.
-func (r *Registry) readLog(ctx context.Context, l *logReader, after *model.LogPlace) error {
+func (r *Area) readLog(ctx context.Context, l *logReader, after *model.LogPlace) error {
 	i := r.View().AnyInstance(l.in.ID)
 	if i == nil {
 		return core.InstanceNotFound(l.in.ID)
@@ -130,7 +130,7 @@ func (r *Registry) readLog(ctx context.Context, l *logReader, after *model.LogPl
 
 // logReader is the state of one log stream.
 type logReader struct {
-	r       *Registry
+	r       *Area
 	in      model.InstanceLogsInput
 	service model.ServiceID // empty: the instance's console
 	yield   func(*model.LogPiece) error
@@ -330,7 +330,7 @@ func wholeRunes(data []byte) int {
 }
 
 // TailLog returns the last lines of a service's log, as far as its node sends them before ctx ends.
-func (r *Registry) TailLog(ctx context.Context, s *model.Service, lines int) string {
+func (r *Area) TailLog(ctx context.Context, s *model.Service, lines int) string {
 	var log strings.Builder
 	reader := &logReader{in: model.InstanceLogsInput{ID: s.InstanceID, Tail: &lines}, service: s.ID}
 	reader.yield = func(p *model.LogPiece) error {

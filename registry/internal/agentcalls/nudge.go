@@ -7,7 +7,7 @@ import (
 )
 
 // QueueNudges informs the agents whose assignments a batch has changed. It does not block.
-func (r *Registry) QueueNudges(b *state.Batch) {
+func (r *Area) QueueNudges(b *state.Batch) {
 	v := r.View()
 	for uid, n := range b.Nudges {
 		node := v.NodeByUID(uid)
@@ -26,7 +26,7 @@ func (r *Registry) QueueNudges(b *state.Batch) {
 // nudgers is the number of agents that are called in parallel.
 const nudgers = 4
 
-func (r *Registry) sendNudges(ctx context.Context) error {
+func (r *Area) sendNudges(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():

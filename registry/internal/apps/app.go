@@ -13,12 +13,12 @@ import (
 )
 
 // App returns the app with an id, a name in the default project, or a path such as shop/web; nil when there is none.
-func (r *Registry) App(scope state.Scope, id model.AppID) *model.App {
+func (r *Area) App(scope state.Scope, id model.AppID) *model.App {
 	return core.FindApp(r.ViewOf(scope), id)
 }
 
 // Apps returns a page of the apps in order of their number.
-func (r *Registry) Apps(scope state.Scope, f *model.AppFilter, page model.PageInput) (*model.AppConnection, error) {
+func (r *Area) Apps(scope state.Scope, f *model.AppFilter, page model.PageInput) (*model.AppConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -40,12 +40,12 @@ func (r *Registry) Apps(scope state.Scope, f *model.AppFilter, page model.PageIn
 }
 
 // Releases returns the retained releases of an app, newest first.
-func (r *Registry) Releases(a *model.App) []*model.Release {
+func (r *Area) Releases(a *model.App) []*model.Release {
 	return append([]*model.Release{}, r.View().Releases(a.ID)...)
 }
 
 // ReplicasOf returns the services of an app that are not removed, in order of their replica numbers.
-func (r *Registry) ReplicasOf(a *model.App) []*model.Service {
+func (r *Area) ReplicasOf(a *model.App) []*model.Service {
 	present := func(s *model.Service) bool { return !s.Gone() }
 	all := slices.AppendSeq([]*model.Service{}, state.Where(r.View().ReplicasOf(a.ID), present))
 	slices.SortStableFunc(all, func(a, b *model.Service) int { return a.Replica.Number - b.Replica.Number })
@@ -53,7 +53,7 @@ func (r *Registry) ReplicasOf(a *model.App) []*model.Service {
 }
 
 // WatchApps streams the changes of the apps that match the filter.
-func (r *Registry) WatchApps(ctx context.Context, f *model.AppFilter, q watch.Request) (<-chan *model.Event, error) {
+func (r *Area) WatchApps(ctx context.Context, f *model.AppFilter, q watch.Request) (<-chan *model.Event, error) {
 	scope := state.ScopeOf(ctx)
 	return r.Hub.Serve(ctx, watch.Spec{
 		Match:    r.ScopedMatch(scope, func(c *model.Change) (bool, bool) { return matchApp(c, f) }),
@@ -77,7 +77,7 @@ func matchApp(c *model.Change, f *model.AppFilter) (deliver, left bool) {
 }
 
 // ScaleApp sets the number of replicas. Those with the highest numbers are removed first.
-func (r *Registry) ScaleApp(ctx context.Context, in model.ScaleAppInput) (*model.App, int64, error) {
+func (r *Area) ScaleApp(ctx context.Context, in model.ScaleAppInput) (*model.App, int64, error) {
 	d, err := r.ScaleAppWithWarnings(ctx, in)
 	if err != nil {
 		return nil, 0, err
@@ -86,7 +86,7 @@ func (r *Registry) ScaleApp(ctx context.Context, in model.ScaleAppInput) (*model
 }
 
 // ScaleAppWithWarnings is ScaleApp that also returns the volumes of the replicas, and the warnings about them.
-func (r *Registry) ScaleAppWithWarnings(ctx context.Context, in model.ScaleAppInput) (*Deployment, error) {
+func (r *Area) ScaleAppWithWarnings(ctx context.Context, in model.ScaleAppInput) (*Deployment, error) {
 	if err := model.CheckReplicas(in.Replicas); err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (r *Registry) ScaleAppWithWarnings(ctx context.Context, in model.ScaleAppIn
 }
 
 // StopApp removes all replicas. The app keeps its settings, releases and volumes.
-func (r *Registry) StopApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
+func (r *Area) StopApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
 	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
 		if a.Desired == model.WantStopped {
 			return "", nil
@@ -112,7 +112,7 @@ func (r *Registry) StopApp(ctx context.Context, id model.AppID) (*model.App, int
 }
 
 // StartApp starts the replicas of a stopped app.
-func (r *Registry) StartApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
+func (r *Area) StartApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
 	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
 		if a.TargetRelease == 0 {
 			return "", noRelease(a)
@@ -126,7 +126,7 @@ func (r *Registry) StartApp(ctx context.Context, id model.AppID) (*model.App, in
 }
 
 // RemoveApp removes all replicas, and then the app with its releases. Volumes stay.
-func (r *Registry) RemoveApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
+func (r *Area) RemoveApp(ctx context.Context, id model.AppID) (*model.App, int64, error) {
 	if a := r.App(state.ScopeOf(ctx), id); a != nil && a.Desired == model.WantTerminated {
 		return a, a.Revision, nil
 	}
@@ -137,7 +137,7 @@ func (r *Registry) RemoveApp(ctx context.Context, id model.AppID) (*model.App, i
 }
 
 // PauseRollout keeps a rollout from replacing further replicas. Replacements that have begun are completed.
-func (r *Registry) PauseRollout(ctx context.Context, id model.AppID) (*model.App, int64, error) {
+func (r *Area) PauseRollout(ctx context.Context, id model.AppID) (*model.App, int64, error) {
 	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
 		switch {
 		case !a.RollsOut():
@@ -152,7 +152,7 @@ func (r *Registry) PauseRollout(ctx context.Context, id model.AppID) (*model.App
 }
 
 // ResumeRollout continues a paused rollout.
-func (r *Registry) ResumeRollout(ctx context.Context, id model.AppID) (*model.App, int64, error) {
+func (r *Area) ResumeRollout(ctx context.Context, id model.AppID) (*model.App, int64, error) {
 	return r.changeApp(ctx, id, func(a *model.App) (string, error) {
 		if !a.Paused {
 			return "", nil
@@ -163,7 +163,7 @@ func (r *Registry) ResumeRollout(ctx context.Context, id model.AppID) (*model.Ap
 }
 
 // changeApp runs a mutation of one app. change modifies a copy and returns the reason; "": nothing has changed.
-func (r *Registry) changeApp(
+func (r *Area) changeApp(
 	ctx context.Context, id model.AppID, change func(*model.App) (reason string, err error),
 ) (*model.App, int64, error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
@@ -203,7 +203,7 @@ func ChangeableApp(v View, id model.AppID) (*model.App, error) {
 
 // WriteChangedApp writes an app that a user has changed. Its status shows that there is work until reconcileApps has
 // examined it.
-func (r *Registry) WriteChangedApp(w *Writes, a *model.App, reason string) {
+func (r *Area) WriteChangedApp(w *Writes, a *model.App, reason string) {
 	a.Status, a.StatusReason, a.ProgressAt = model.AppDeploying, reason, state.Stamp(r.Opts.Now())
 	switch a.Desired {
 	case model.WantTerminated:

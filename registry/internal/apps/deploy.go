@@ -26,7 +26,7 @@ type Deployment struct {
 // DeployApp creates an app or changes it. If what replicas run has changed, it creates a release and returns while that
 // is rolled out. A rollout in progress is superseded. A repeated requestId returns the app and the release in their
 // present state.
-func (r *Registry) DeployApp(ctx context.Context, in model.DeployAppInput) (*Deployment, error) {
+func (r *Area) DeployApp(ctx context.Context, in model.DeployAppInput) (*Deployment, error) {
 	if err := r.checkDeployment(ctx, &in); err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func (r *Registry) DeployApp(ctx context.Context, in model.DeployAppInput) (*Dep
 	})
 }
 
-func (r *Registry) checkDeployment(ctx context.Context, in *model.DeployAppInput) error {
+func (r *Area) checkDeployment(ctx context.Context, in *model.DeployAppInput) error {
 	if err := cmp.Or(core.RequireWholeCluster(ctx), in.Validate()); err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (r *Registry) checkDeployment(ctx context.Context, in *model.DeployAppInput
 }
 
 // provideFiles pulls the image that a deployment names if the cluster lacks it, and retains its upload.
-func (r *Registry) provideFiles(ctx context.Context, in *model.DeployAppInput) error {
+func (r *Area) provideFiles(ctx context.Context, in *model.DeployAppInput) error {
 	if in.Image != nil {
 		if err := r.catalog.ProvideImage(ctx, &model.LaunchInstanceInput{Image: *in.Image}); err != nil {
 			return err
@@ -62,7 +62,7 @@ func (r *Registry) provideFiles(ctx context.Context, in *model.DeployAppInput) e
 }
 
 // rollOut commits a deployment, at most once per requestId.
-func (r *Registry) rollOut(
+func (r *Area) rollOut(
 	ctx context.Context, request *core.Request, deploy func(View, *Writes) (*Deployment, error),
 ) (*Deployment, error) {
 	var out *Deployment
@@ -93,7 +93,7 @@ func (r *Registry) rollOut(
 }
 
 // deployApp merges an input into an app.
-func (r *Registry) deployApp(v View, w *Writes, in *model.DeployAppInput, actor string) (*Deployment, error) {
+func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor string) (*Deployment, error) {
 	before := v.AppAt(model.AppPath(in.Project, in.Name))
 	a := &model.App{
 		ID: model.AppIDOf(v.Meta().Sequences[model.AppSequence] + 1), Name: in.Name, Replicas: 1,
@@ -143,7 +143,7 @@ func (r *Registry) deployApp(v View, w *Writes, in *model.DeployAppInput, actor 
 }
 
 // merge applies the input to a, and returns the release that results from base and the input.
-func (r *Registry) merge(
+func (r *Area) merge(
 	v View, a *model.App, base *model.Release, in *model.DeployAppInput,
 ) (*model.Release, error) {
 	settings, requested, env := in.Onto(base.Settings, a.Requested, base.Env)
@@ -186,7 +186,7 @@ func (r *Registry) merge(
 }
 
 // checkRelease refuses a release whose replicas could never be launched.
-func (r *Registry) checkRelease(v View, release *model.Release) error {
+func (r *Area) checkRelease(v View, release *model.Release) error {
 	in := release.Replica(1)
 	launch := in.Launch()
 	if launch.NodeID != nil && v.LiveNode(*launch.NodeID) == nil {
@@ -203,7 +203,7 @@ func (r *Registry) checkRelease(v View, release *model.Release) error {
 }
 
 // addRelease numbers a release, makes it the target of a, and deletes the releases that are no longer retained.
-func (r *Registry) addRelease(v View, w *Writes, a *model.App, release *model.Release, actor string) {
+func (r *Area) addRelease(v View, w *Writes, a *model.App, release *model.Release, actor string) {
 	a.LatestRelease++
 	release.ID, release.AppID, release.Number = model.ReleaseID(a.ID, a.LatestRelease), a.ID, a.LatestRelease
 	release.Actor, release.CreatedAt = actor, state.Stamp(r.Opts.Now())
@@ -223,7 +223,7 @@ func (r *Registry) addRelease(v View, w *Writes, a *model.App, release *model.Re
 
 // setTargetRelease makes a release, which must be a copy, the target of a. cause is the reason of a rollout that this
 // supersedes.
-func (r *Registry) setTargetRelease(v View, w *Writes, a *model.App, release *model.Release, cause string) {
+func (r *Area) setTargetRelease(v View, w *Writes, a *model.App, release *model.Release, cause string) {
 	if a.RollsOut() {
 		old := v.Release(a.ID, a.TargetRelease).Clone()
 		old.Status, old.StatusReason = model.ReleaseSuperseded, cause+" before this rollout completed"

@@ -11,7 +11,7 @@ import (
 )
 
 // PlanDrain returns what a drain would do with each instance that runs on a node. It changes nothing.
-func (r *Registry) PlanDrain(ctx context.Context, id string) ([]*model.Move, error) {
+func (r *Area) PlanDrain(ctx context.Context, id string) ([]*model.Move, error) {
 	if err := model.CheckID("id", id); err != nil {
 		return nil, err
 	}
@@ -82,7 +82,7 @@ func (p *Placer) planMove(v View, w *Writes, s *model.Service, out *model.Move) 
 
 // RetireNode is RemoveNode that first drains the replicas of a HEALTHY node. The returned node is then not removed yet,
 // and UncordonNode cancels the removal. CONFLICT: a replica cannot move.
-func (r *Registry) RetireNode(ctx context.Context, id string) (*model.Node, int64, error) {
+func (r *Area) RetireNode(ctx context.Context, id string) (*model.Node, int64, error) {
 	moves, err := r.PlanDrain(ctx, id)
 	if err != nil {
 		return nil, 0, err

@@ -11,7 +11,7 @@ import (
 
 // PlanApp returns what DeployApp would do. It runs the deployment and the placement of each replica on a copy of the
 // state. Its only effect is to pull an image that the cluster lacks. An upload does not have to exist yet.
-func (r *Registry) PlanApp(ctx context.Context, in model.DeployAppInput) (*model.AppPlan, error) {
+func (r *Area) PlanApp(ctx context.Context, in model.DeployAppInput) (*model.AppPlan, error) {
 	if err := r.checkDeployment(ctx, &in); err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func (r *Registry) PlanApp(ctx context.Context, in model.DeployAppInput) (*model
 
 // planReplicas replaces the replicas in the order of a rollout, as if each new one became ready and each old one ended
 // at once.
-func (r *Registry) planReplicas(v View, w *Writes, d *Deployment, plan *model.AppPlan) {
+func (r *Area) planReplicas(v View, w *Writes, d *Deployment, plan *model.AppPlan) {
 	a, have := d.App, map[int][]*model.Service{}
 	highest := a.Replicas
 	for s := range v.ReplicasOf(a.ID) {
@@ -124,7 +124,7 @@ func (p *Placer) plan(w *Writes, release *model.Release, number int, old []*mode
 }
 
 // pretendEnded terminates the instances of services as if their nodes had confirmed it.
-func (r *Registry) pretendEnded(w *Writes, services []*model.Service) {
+func (r *Area) pretendEnded(w *Writes, services []*model.Service) {
 	w.Then(func(v View, w *Writes) error {
 		for _, s := range services {
 			next := v.AnyInstance(s.InstanceID).Clone()

@@ -17,11 +17,11 @@ import (
 )
 
 // Run takes the steps of all apps until ctx ends.
-func (r *Registry) Run(ctx context.Context) error {
+func (r *Area) Run(ctx context.Context) error {
 	return controller.Loop{Hub: r.Hub, Pass: r.reconcileDueApps, LongestRest: controller.RetryAfter / 4}.Run(ctx)
 }
 
-func (r *Registry) reconcileDueApps(ctx context.Context) time.Duration {
+func (r *Area) reconcileDueApps(ctx context.Context) time.Duration {
 	next := controller.FullPassEvery
 	work := r.unsettled.Take(ctx, r.Hub)
 	for _, id := range dueApps(r.View(), work) {
@@ -74,7 +74,7 @@ func dueApps(v View, work controller.Work[model.AppID]) []model.AppID {
 
 // reconcileApp commits the steps that an app can take now. It reports whether the app is as it should be, and otherwise
 // when to examine it again at the latest.
-func (r *Registry) reconcileApp(ctx context.Context, id model.AppID) (wait time.Duration, settled bool) {
+func (r *Area) reconcileApp(ctx context.Context, id model.AppID) (wait time.Duration, settled bool) {
 	const mostSteps = 16 // then other apps have their turn
 	for range mostSteps {
 		v := r.View()
@@ -125,7 +125,7 @@ const (
 )
 
 // failureOutput returns the answers of the failed checks and the last log lines of the replica that fails a release.
-func (r *Registry) failureOutput(ctx context.Context, o *observedApp) string {
+func (r *Area) failureOutput(ctx context.Context, o *observedApp) string {
 	s := cmp.Or(o.services[rollout.Next(o.state)[0].ID], o.pending())
 	if s == nil {
 		return ""
@@ -134,7 +134,7 @@ func (r *Registry) failureOutput(ctx context.Context, o *observedApp) string {
 }
 
 // LastOutputOf returns the answers of the failed checks and the last log lines of a service.
-func (r *Registry) LastOutputOf(ctx context.Context, s *model.Service) string {
+func (r *Area) LastOutputOf(ctx context.Context, s *model.Service) string {
 	var checks, log strings.Builder
 	for _, c := range r.fleet.CheckOutputs.FailedChecks(s.ID) {
 		fmt.Fprintf(&checks, "check %s: %s\n", c.Name, model.Printable(core.HideValues(c.Output, s.Env), 300))

@@ -13,7 +13,7 @@ import (
 
 // formerReplica returns why a new replica that must not run twice has to wait, or "". After the server was restored
 // from a backup, or a node has joined again, its predecessor may run as an instance that belongs to no app.
-func (r *Registry) formerReplica(v View, release *model.Release, i *model.Instance) string {
+func (r *Area) formerReplica(v View, release *model.Release, i *model.Instance) string {
 	if !release.KeepsData() && !release.Exclusive {
 		return ""
 	}

@@ -31,7 +31,7 @@ type observedApp struct {
 }
 
 // observeApp translates the state of the registry into the input of rollout.Next.
-func (r *Registry) observeApp(v View, a *model.App) *observedApp {
+func (r *Area) observeApp(v View, a *model.App) *observedApp {
 	o := &observedApp{
 		app: a, target: v.Release(a.ID, a.TargetRelease),
 		services: map[string]*model.Service{}, failures: map[string]string{}, refusals: map[int]string{},
@@ -101,7 +101,7 @@ func observeReplica(v View, s *model.Service, i *model.Instance, l *core.Laps) r
 }
 
 // observeNode records what the state of its node means for a replica that is not being removed.
-func (r *Registry) observeNode(v View, o *observedApp, s *model.Service, out *rollout.Replica, l *core.Laps) {
+func (r *Area) observeNode(v View, o *observedApp, s *model.Service, out *rollout.Replica, l *core.Laps) {
 	i, release := v.AnyInstance(s.InstanceID), v.Release(s.Replica.AppID, s.Replica.Release)
 	n := v.NodeByUID(i.NodeUID)
 	switch {

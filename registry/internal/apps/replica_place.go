@@ -25,7 +25,7 @@ const notRoom = "not yet: "
 // Placer starts the replicas of an app within one commit. A replica goes to a node with the fewest replicas of the app,
 // and among those to the node of its predecessor.
 type Placer struct {
-	r       *Registry
+	r       *Area
 	app     *model.App
 	home    map[int]model.NodeUID   // of the last replica with each number
 	on      map[model.NodeUID]int   // how many of these homes each node has
@@ -35,7 +35,7 @@ type Placer struct {
 }
 
 // NewPlacer returns a Placer for an app.
-func (r *Registry) NewPlacer(v View, a *model.App) *Placer {
+func (r *Area) NewPlacer(v View, a *model.App) *Placer {
 	p := &Placer{
 		r: r, app: a, home: map[int]model.NodeUID{}, on: map[model.NodeUID]int{},
 		numbers: map[model.NodeUID][]int{}, refused: map[model.NodeUID]string{},
@@ -209,7 +209,7 @@ func (p *Placer) choose(v View, need scheduler.Ask, s *model.Service) scheduler.
 }
 
 // NewReplica returns the service and the instance of a replica, without a node.
-func (r *Registry) NewReplica(
+func (r *Area) NewReplica(
 	v View, release *model.Release, number int,
 ) (*model.Service, *model.Instance, error) {
 	in := release.Replica(number)

@@ -21,7 +21,7 @@ const (
 
 // RollbackApp rolls an earlier release out again, without its beforeDeploy. During a rollout it returns to the current
 // release by default, otherwise to the previous one.
-func (r *Registry) RollbackApp(ctx context.Context, in model.RollbackAppInput) (*Deployment, error) {
+func (r *Area) RollbackApp(ctx context.Context, in model.RollbackAppInput) (*Deployment, error) {
 	var noUpload error
 	if a := r.App(state.ScopeOf(ctx), in.ID); a != nil {
 		if release := r.View().Release(a.ID, rollbackTarget(a, in.Release)); release != nil {
@@ -87,7 +87,7 @@ func imageGone(v View, release *model.Release) error {
 }
 
 // RestartApp replaces all replicas, by the rollout of a copy of the target release.
-func (r *Registry) RestartApp(ctx context.Context, in model.RestartAppInput) (*Deployment, error) {
+func (r *Area) RestartApp(ctx context.Context, in model.RestartAppInput) (*Deployment, error) {
 	input := []any{restartTag, in}
 	return r.redeploy(ctx, in.ID, in.RequestID, input, func(v View, w *Writes, a *model.App) (*model.Release, error) {
 		if a.TargetRelease == 0 {
@@ -106,7 +106,7 @@ func (r *Registry) RestartApp(ctx context.Context, in model.RestartAppInput) (*D
 }
 
 // redeploy runs a mutation that aims a copy of an existing app at a release.
-func (r *Registry) redeploy(
+func (r *Area) redeploy(
 	ctx context.Context, id model.AppID, requestID string, input any,
 	aim func(View, *Writes, *model.App) (*model.Release, error),
 ) (*Deployment, error) {

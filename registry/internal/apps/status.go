@@ -17,7 +17,7 @@ import (
 )
 
 // updateApp writes the status of an app that has no step to take, or deletes it when its removal is complete.
-func (r *Registry) updateApp(v View, w *Writes, o *observedApp) {
+func (r *Area) updateApp(v View, w *Writes, o *observedApp) {
 	if o.app.Desired == model.WantTerminated && len(o.state.Have) == 0 {
 		for _, release := range v.Releases(o.app.ID) {
 			w.ForgetRelease(release, "its app was removed")

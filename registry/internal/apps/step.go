@@ -12,7 +12,7 @@ import (
 
 // stepApp writes the next steps of an app and returns their kind. If there are none, it updates the app's status.
 // output is what a replica has printed that fails the release.
-func (r *Registry) stepApp(v View, w *Writes, o *observedApp, output string) rollout.Kind {
+func (r *Area) stepApp(v View, w *Writes, o *observedApp, output string) rollout.Kind {
 	if len(o.expired) > 0 {
 		heartbeats.EndLeases(w, o.expired)
 		return rollout.Fence
@@ -63,7 +63,7 @@ func progresses(o *observedApp, steps []rollout.Step) bool {
 }
 
 // startReplicas starts the replicas that fit. If none does, it records that in o and returns false.
-func (r *Registry) startReplicas(v View, w *Writes, o *observedApp, steps []rollout.Step) bool {
+func (r *Area) startReplicas(v View, w *Writes, o *observedApp, steps []rollout.Step) bool {
 	placer := r.NewPlacer(v, o.app)
 	for k, step := range steps {
 		n, refusal := placer.start(v, w, v.Release(o.app.ID, step.Release), step.Number)
@@ -97,7 +97,7 @@ func (o *observedApp) predecessor(number int) *model.Service {
 
 // retireReplicas removes replicas, but none to make room for a replacement that would not fit. If it removes none, it
 // records that in o and returns false.
-func (r *Registry) retireReplicas(v View, w *Writes, o *observedApp, steps []rollout.Step) (some bool) {
+func (r *Area) retireReplicas(v View, w *Writes, o *observedApp, steps []rollout.Step) (some bool) {
 	for _, step := range steps {
 		s := o.services[step.ID]
 		if step.Number > 0 {

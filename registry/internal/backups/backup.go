@@ -13,7 +13,7 @@ import (
 
 // BackUpVolume starts a backup of a volume. For a volume of an app, it backs up all volumes of the replica, with the
 // app's settings. CONFLICT: backups are not set up, or the volume's node is not HEALTHY or lacks restic.
-func (r *Registry) BackUpVolume(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
+func (r *Area) BackUpVolume(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
 	return r.orderJob(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
 		if len(volumes.HoldingNodes(v, name)) == 0 && volumes.WhereLost(v, name) == "" {
 			return nil, volumes.NotFound(name)
@@ -23,7 +23,7 @@ func (r *Registry) BackUpVolume(ctx context.Context, name string) (*model.Volume
 }
 
 // backUp enqueues the backup of the volumes of a set. It skips volumes that were never created.
-func (r *Registry) backUp(v View, w *Writes, set volumes.Set) (*model.VolumeJob, error) {
+func (r *Area) backUp(v View, w *Writes, set volumes.Set) (*model.VolumeJob, error) {
 	if err := r.checkTarget(); err != nil {
 		return nil, err
 	}
@@ -143,7 +143,7 @@ func noteBackup(v View, w *Writes, j *model.VolumeJob) {
 }
 
 // ScheduleVolumeBackups sets the interval between the backups of a volume; 0: none. CONFLICT: it belongs to an app.
-func (r *Registry) ScheduleVolumeBackups(
+func (r *Area) ScheduleVolumeBackups(
 	ctx context.Context, name string, every time.Duration,
 ) (*model.VolumeRecord, int64, error) {
 	invalid := model.CheckName("name", name)
@@ -170,7 +170,7 @@ func (r *Registry) ScheduleVolumeBackups(
 
 // ScanVolumeBackups reads the list of a volume's backups from its repository, which may have backups that this server
 // does not know.
-func (r *Registry) ScanVolumeBackups(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
+func (r *Area) ScanVolumeBackups(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
 	return r.orderJob(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
 		if err := r.checkTarget(); err != nil {
 			return nil, err

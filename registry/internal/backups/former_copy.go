@@ -10,7 +10,7 @@ import (
 
 // followNode moves a job that sets a volume aside to the node that has the volume now. A machine that was removed or
 // forgotten joins again as a new node, on which the old replica is an UNKNOWN instance.
-func (r *Registry) followNode(v View, w *Writes, j *model.VolumeJob, old *model.Node) {
+func (r *Area) followNode(v View, w *Writes, j *model.VolumeJob, old *model.Node) {
 	name := j.Volumes[0].Name
 	for n := range volumes.NodesWithVolumes(v) {
 		if !hasFormerCopy(v, n, j.Volumes[0], old) {
@@ -57,7 +57,7 @@ func hasLiveReplica(v View, n *model.Node, name string) bool {
 
 // setAsideReturned sets a superseded copy of a volume aside that has appeared again, such as on a disk that was missing
 // when its app was recovered.
-func (r *Registry) setAsideReturned(v View, w *Writes, name string) error {
+func (r *Area) setAsideReturned(v View, w *Writes, name string) error {
 	for n := range v.LiveNodes() {
 		id := n.VolumeIdentity(name).Found
 		if id == "" || !volumes.IsSupersededID(v, n, name, id) || !n.HasVolume(name) ||
@@ -83,7 +83,7 @@ func (r *Registry) setAsideReturned(v View, w *Writes, name string) error {
 }
 
 // terminateFormerReplicas terminates the UNKNOWN instances on a node that were replicas with a volume.
-func (r *Registry) terminateFormerReplicas(v View, w *Writes, n *model.Node, name string) {
+func (r *Area) terminateFormerReplicas(v View, w *Writes, n *model.Node, name string) {
 	a := v.AppAt(v.VolumeRecord(name).App)
 	for i := range volumes.UsersOf(v, n.UID, name) {
 		if a != nil && i.Status == model.Unknown && isReplicaName(a, i.Name) {

@@ -13,7 +13,7 @@ import (
 )
 
 // VolumeJob returns a job, or nil. A key that is limited to some nodes sees none.
-func (r *Registry) VolumeJob(scope state.Scope, id string) *model.VolumeJob {
+func (r *Area) VolumeJob(scope state.Scope, id string) *model.VolumeJob {
 	if v := r.ViewOf(scope); v.Scope.All() {
 		return v.VolumeJob(id)
 	}
@@ -21,7 +21,7 @@ func (r *Registry) VolumeJob(scope state.Scope, id string) *model.VolumeJob {
 }
 
 // VolumeJobs returns a page of the jobs, oldest first.
-func (r *Registry) VolumeJobs(scope state.Scope, page model.PageInput) (*model.VolumeJobConnection, error) {
+func (r *Area) VolumeJobs(scope state.Scope, page model.PageInput) (*model.VolumeJobConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func (r *Registry) VolumeJobs(scope state.Scope, page model.PageInput) (*model.V
 const cancelledBy = "cancelled by "
 
 // CancelVolumeJob fails a job. CONFLICT: it has ended, or is renaming volumes.
-func (r *Registry) CancelVolumeJob(ctx context.Context, id string) (*model.VolumeJob, int64, error) {
+func (r *Area) CancelVolumeJob(ctx context.Context, id string) (*model.VolumeJob, int64, error) {
 	return r.orderJob(ctx, model.CheckID("id", id), func(v View, w *Writes) (*model.VolumeJob, error) {
 		switch j := v.VolumeJob(id); {
 		case j == nil:
@@ -64,7 +64,7 @@ func (r *Registry) CancelVolumeJob(ctx context.Context, id string) (*model.Volum
 }
 
 // orderJob runs a user's mutation of a job, unless its input is invalid.
-func (r *Registry) orderJob(
+func (r *Area) orderJob(
 	ctx context.Context, invalid error, order func(View, *Writes) (*model.VolumeJob, error),
 ) (out *model.VolumeJob, revision int64, err error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
@@ -84,7 +84,7 @@ func (r *Registry) orderJob(
 }
 
 // newJob returns a job without volumes. offset is the number of jobs that the mutation has written before it.
-func (r *Registry) newJob(v View, kind model.VolumeJobKind, n *model.Node, offset int) *model.VolumeJob {
+func (r *Area) newJob(v View, kind model.VolumeJobKind, n *model.Node, offset int) *model.VolumeJob {
 	return &model.VolumeJob{
 		ID: model.VolumeJobIDOf(v.Meta().Sequences[model.VolumeJobSequence] + 1 + int64(offset)), Kind: kind,
 		NodeUID: n.UID, Node: n.ID, CreatedAt: state.Stamp(r.Opts.Now()),
@@ -92,7 +92,7 @@ func (r *Registry) newJob(v View, kind model.VolumeJobKind, n *model.Node, offse
 }
 
 // enqueue writes a new job. If an equal one waits already, it returns that one instead.
-func (r *Registry) enqueue(v View, w *Writes, j *model.VolumeJob) *model.VolumeJob {
+func (r *Area) enqueue(v View, w *Writes, j *model.VolumeJob) *model.VolumeJob {
 	sameName := func(a, b model.JobVolume) bool { return a.Name == b.Name }
 	for other := range v.OpenVolumeJobs() {
 		if other.Status == model.JobWaiting && other.Kind == j.Kind && j.Kind != model.RestoreJob &&
@@ -126,7 +126,7 @@ func blockedBy(v View, j *model.VolumeJob) *model.VolumeJob {
 func usesRepositories(j *model.VolumeJob) bool { return j.Task != "" && j.Task != model.RenameTask }
 
 // startJob assigns the first task of a job, which must be a copy.
-func (r *Registry) startJob(v View, w *Writes, j *model.VolumeJob) {
+func (r *Area) startJob(v View, w *Writes, j *model.VolumeJob) {
 	j.Status, j.StartedAt = model.JobRunning, new(state.Stamp(r.Opts.Now()))
 	switch j.Kind {
 	case model.BackupJob:
@@ -142,7 +142,7 @@ func (r *Registry) startJob(v View, w *Writes, j *model.VolumeJob) {
 }
 
 // endJob ends a job, which must be a copy, and records the outcome. failure is empty if it has succeeded.
-func (r *Registry) endJob(v View, w *Writes, j *model.VolumeJob, failure string) *model.VolumeJob {
+func (r *Area) endJob(v View, w *Writes, j *model.VolumeJob, failure string) *model.VolumeJob {
 	j.Status, j.StatusReason, j.Task, j.EndedAt = model.JobSucceeded, "", "", new(state.Stamp(r.Opts.Now()))
 	reason := "it has succeeded"
 	if failure != "" {
@@ -165,7 +165,7 @@ func (r *Registry) endJob(v View, w *Writes, j *model.VolumeJob, failure string)
 }
 
 // Assign adds the tasks of a node's jobs to its assignments.
-func (r *Registry) Assign(v View, n *model.Node, to *model.Assignments) {
+func (r *Area) Assign(v View, n *model.Node, to *model.Assignments) {
 	tasks := []*model.VolumeTask{}
 	for j := range v.OpenVolumeJobs() {
 		if j.NodeUID != n.UID || j.Task == "" {
@@ -192,7 +192,7 @@ func (r *Registry) Assign(v View, n *model.Node, to *model.Assignments) {
 }
 
 // ApplyReport advances the jobs of a node by its report. A report has the volumes as they are after its tasks.
-func (r *Registry) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesInput) {
+func (r *Area) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstancesInput) {
 	for _, result := range in.VolumeTasks {
 		w.Then(func(v View, w *Writes) error {
 			j := v.VolumeJob(result.Job)
@@ -230,7 +230,7 @@ func (r *Registry) ApplyReport(w *Writes, n *model.Node, in *model.ReportInstanc
 
 // RepositoryAccess returns whether the caller may write to the repository of a volume for a job, or only read.
 // CONFLICT: the job has ended, or is not about this volume.
-func (r *Registry) RepositoryAccess(ctx context.Context, job, volume string) (write bool, err error) {
+func (r *Area) RepositoryAccess(ctx context.Context, job, volume string) (write bool, err error) {
 	j := r.View().VolumeJob(job)
 	if j == nil || !usesRepositories(j) || !volumes.IsInJob(j, volume) {
 		return false, model.Errorf(model.Conflict, "no job %.80q uses the backups of %.80q at present",
@@ -241,7 +241,7 @@ func (r *Registry) RepositoryAccess(ctx context.Context, job, volume string) (wr
 
 // CheckNewRepository refuses to create the repository of a volume that has backups. Its place may be a mount point
 // without its file system.
-func (r *Registry) CheckNewRepository(volume string) error {
+func (r *Area) CheckNewRepository(volume string) error {
 	if o := r.View().VolumeRecord(volume); o != nil && len(o.Backups) > 0 {
 		return model.Errorf(model.Conflict, "the backups of %s are no longer at the server's --volume-backup-to: is "+
 			"it mounted? To begin without them, run muster volume list-backups %[1]s --scan", volume)

@@ -30,7 +30,7 @@ func (c *volumeKeyCache) get() string {
 }
 
 // LoadKey reads the key of volume backups from the store.
-func (r *Registry) LoadKey(ctx context.Context) error {
+func (r *Area) LoadKey(ctx context.Context) error {
 	store, ok := r.Store.(VolumeKeyKeeper)
 	if !ok {
 		return nil
@@ -42,7 +42,7 @@ func (r *Registry) LoadKey(ctx context.Context) error {
 
 // SetVolumeBackupKey stores the key that encrypts the backups of volumes, and returns it. Without a key, it creates
 // one. CONFLICT: there is another key, and replace is not set.
-func (r *Registry) SetVolumeBackupKey(ctx context.Context, key string, replace bool) (string, int64, error) {
+func (r *Area) SetVolumeBackupKey(ctx context.Context, key string, replace bool) (string, int64, error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
 		return "", 0, err
 	}
@@ -76,7 +76,7 @@ func (r *Registry) SetVolumeBackupKey(ctx context.Context, key string, replace b
 }
 
 // RevealVolumeBackupKey returns the key, and records that in the audit. NOT_FOUND: there is none.
-func (r *Registry) RevealVolumeBackupKey(ctx context.Context, reason string) (string, int64, error) {
+func (r *Area) RevealVolumeBackupKey(ctx context.Context, reason string) (string, int64, error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
 		return "", 0, err
 	}
@@ -95,7 +95,7 @@ const noVolumeKey = "there is no key for volume backups: run muster volume key c
 	"muster volume key import"
 
 // checkTarget refuses a job that needs the repositories if they are not set up.
-func (r *Registry) checkTarget() error {
+func (r *Area) checkTarget() error {
 	switch {
 	case !r.HasVolumeTarget:
 		return model.Errorf(model.Conflict, "the server has no place for volume backups: start it with "+

@@ -21,7 +21,7 @@ type Recovery struct {
 // RecoverApp gives up the replicas of an app on nodes that are not HEALTHY, and restores their volumes elsewhere. The
 // replicas start again when the jobs have succeeded. A node that returns stops its replicas, and renames its
 // volumes. CONFLICT: nothing is lost, or a volume has no backup; NO_CAPACITY: no other node fits.
-func (r *Registry) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recovery, error) {
+func (r *Area) RecoverApp(ctx context.Context, in model.RecoverAppInput) (*Recovery, error) {
 	out := &Recovery{}
 	var err error
 	_, out.Revision, err = r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (_ *model.VolumeJob, err error) {
@@ -113,7 +113,7 @@ func lostReplicas(v View, a *model.App, groups []volumes.Set) (replicas []*model
 }
 
 // recoverVolumes restores each group of volumes on a node that has room for its replica.
-func (r *Registry) recoverVolumes(
+func (r *Area) recoverVolumes(
 	v View, w *Writes, groups []volumes.Set, in *model.RecoverAppInput,
 ) ([]*model.VolumeJob, error) {
 	jobs := []*model.VolumeJob{}

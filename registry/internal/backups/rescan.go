@@ -22,7 +22,7 @@ type rescan struct {
 }
 
 // rescanBackups starts the scans that a restore of the server has made necessary.
-func (r *Registry) rescanBackups(ctx context.Context) {
+func (r *Area) rescanBackups(ctx context.Context) {
 	v := r.View()
 	if !v.Holds(model.Restored) || r.checkTarget() != nil {
 		return

@@ -14,7 +14,7 @@ import (
 // RestoreVolume restores a backup as a volume. Volumes that have its name are renamed and kept, on every node. No
 // instance can be launched with the volume meanwhile. Without As and Alone, the volumes that were backed up together
 // with it are restored too. CONFLICT: an instance uses one of them.
-func (r *Registry) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (*model.VolumeJob, int64, error) {
+func (r *Area) RestoreVolume(ctx context.Context, in model.RestoreVolumeInput) (*model.VolumeJob, int64, error) {
 	return r.orderJob(ctx, in.Validate(), func(v View, w *Writes) (*model.VolumeJob, error) {
 		name := cmp.Or(in.As, in.Name)
 		if err := cmp.Or(r.checkTarget(), checkUnused(v, name)); err != nil {
@@ -88,7 +88,7 @@ func checkUnused(v View, name string) error {
 }
 
 // restore enqueues new restores. They supersede unfinished restores on lost nodes.
-func (r *Registry) restore(v View, w *Writes, jobs ...*model.VolumeJob) error {
+func (r *Area) restore(v View, w *Writes, jobs ...*model.VolumeJob) error {
 	for _, j := range jobs {
 		if err := r.prepareRestore(v, j); err != nil {
 			return err
@@ -106,7 +106,7 @@ func (r *Registry) restore(v View, w *Writes, jobs ...*model.VolumeJob) error {
 }
 
 // prepareRestore names the temporary and the kept volumes of a new restore, unless it conflicts with another job.
-func (r *Registry) prepareRestore(v View, j *model.VolumeJob) error {
+func (r *Area) prepareRestore(v View, j *model.VolumeJob) error {
 	if len(j.Volumes) > model.MaxJobVolumes {
 		return model.Errorf(model.Limit, "%d volumes are more than the %d that one job restores: restore them one "+
 			"by one with muster volume restore", len(j.Volumes), model.MaxJobVolumes)
@@ -131,7 +131,7 @@ func (r *Registry) prepareRestore(v View, j *model.VolumeJob) error {
 }
 
 // supersede fails a restore on a lost node, which may have given the volumes their names already.
-func (r *Registry) supersede(v View, w *Writes, id, by string) error {
+func (r *Area) supersede(v View, w *Writes, id, by string) error {
 	if j := v.VolumeJob(id); !j.Ended() {
 		r.endJob(v, w, j.Clone(), "its node is lost, and "+by+" supersedes it")
 		for _, o := range j.Volumes {
@@ -143,14 +143,14 @@ func (r *Registry) supersede(v View, w *Writes, id, by string) error {
 }
 
 // keptName returns the name for a volume that a restore replaces, such as db.kept-20260102-7.
-func (r *Registry) keptName(name, job string) string {
+func (r *Area) keptName(name, job string) string {
 	suffix := ".kept-" + r.Opts.Now().UTC().Format("20060102") + strings.TrimPrefix(job, "job")
 	return name[:min(len(name), model.MaxNameBytes-len(suffix))] + suffix
 }
 
 // install gives the downloaded volumes of a job, which must be a copy, their names. From now on they are the only ones
 // with these names.
-func (r *Registry) install(v View, w *Writes, j *model.VolumeJob) {
+func (r *Area) install(v View, w *Writes, j *model.VolumeJob) {
 	j.Task, j.StatusReason = model.RenameTask, "putting the volume in place"
 	w.VolumeJob(j, j.StatusReason)
 	for _, o := range j.Volumes {
@@ -177,7 +177,7 @@ func adoptRestored(v View, w *Writes, j *model.VolumeJob) (failure string) {
 const maxSuperseded = 32
 
 // replaceCopies makes a node the home of a volume; empty: it has none. The copies on other nodes are set aside.
-func (r *Registry) replaceCopies(v View, w *Writes, o model.JobVolume, home model.NodeUID) {
+func (r *Area) replaceCopies(v View, w *Writes, o model.JobVolume, home model.NodeUID) {
 	var kept []model.KeptVolume
 	var former []string
 	id := ""
@@ -216,7 +216,7 @@ func (r *Registry) replaceCopies(v View, w *Writes, o model.JobVolume, home mode
 }
 
 // setAside orders a node to rename a volume, however long it stays away.
-func (r *Registry) setAside(w *Writes, uid model.NodeUID, o model.JobVolume) {
+func (r *Area) setAside(w *Writes, uid model.NodeUID, o model.JobVolume) {
 	o.Name = o.As
 	w.Then(func(v View, w *Writes) error {
 		if n := v.NodeByUID(uid); n != nil && !volumes.IsSetAside(v, uid, o.As) {

@@ -21,11 +21,11 @@ const (
 )
 
 // Run advances jobs, records where the volumes of apps are, and starts scheduled jobs, until ctx ends.
-func (r *Registry) Run(ctx context.Context) error {
+func (r *Area) Run(ctx context.Context) error {
 	return controller.Loop{Pass: r.reconcileVolumes}.Run(ctx)
 }
 
-func (r *Registry) reconcileVolumes(ctx context.Context) time.Duration {
+func (r *Area) reconcileVolumes(ctx context.Context) time.Duration {
 	r.rescanBackups(ctx)
 	work := r.withVolumes.Take(ctx, r.Hub)
 	v := r.View()
@@ -78,7 +78,7 @@ func appsToExamine(v View, work controller.Work[model.AppID]) (due []*model.App)
 }
 
 // advanceJob starts a job whose turn has come, fails one whose node is lost, and deletes an old one.
-func (r *Registry) advanceJob(ctx context.Context, seen *model.VolumeJob) {
+func (r *Area) advanceJob(ctx context.Context, seen *model.VolumeJob) {
 	decided, failure := false, ""
 	if seen.Kind == model.VerifyJob && seen.Service != "" && !seen.Ended() {
 		decided, failure = r.judgeChecks(ctx, r.View(), seen)
@@ -114,7 +114,7 @@ func (r *Registry) advanceJob(ctx context.Context, seen *model.VolumeJob) {
 }
 
 // reconcileSet updates the records of a set, and starts its backup or verification when that is due.
-func (r *Registry) reconcileSet(ctx context.Context, set volumes.Set) {
+func (r *Area) reconcileSet(ctx context.Context, set volumes.Set) {
 	r.CommitIfChanged(ctx, func(v View, w *Writes) error {
 		for _, name := range set.BackedUp {
 			noteOwner(v, w, set, name)

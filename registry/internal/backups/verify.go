@@ -19,14 +19,14 @@ import (
 
 // VerifyVolumeBackup restores the newest backup of a volume into a temporary one. For a volume of an app, an isolated
 // replica must then pass its checks with the data. NO_CAPACITY: no node has room for it.
-func (r *Registry) VerifyVolumeBackup(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
+func (r *Area) VerifyVolumeBackup(ctx context.Context, name string) (*model.VolumeJob, int64, error) {
 	return r.orderJob(ctx, model.CheckName("name", name), func(v View, w *Writes) (*model.VolumeJob, error) {
 		return r.verify(v, w, volumes.SetOf(v, name))
 	})
 }
 
 // verify enqueues the verification of a set, if possible on another node than that of its volumes.
-func (r *Registry) verify(v View, w *Writes, set volumes.Set) (*model.VolumeJob, error) {
+func (r *Area) verify(v View, w *Writes, set volumes.Set) (*model.VolumeJob, error) {
 	if err := r.checkTarget(); err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (r *Registry) verify(v View, w *Writes, set volumes.Set) (*model.VolumeJob,
 }
 
 // checkNode returns a node with room for the isolated replica of a set.
-func (r *Registry) checkNode(v View, set volumes.Set, preferred func(*model.Node) bool) (*model.Node, error) {
+func (r *Area) checkNode(v View, set volumes.Set, preferred func(*model.Node) bool) (*model.Node, error) {
 	s, i, err := r.isolatedReplica(v, set, &model.VolumeJob{})
 	if err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func (r *Registry) checkNode(v View, set volumes.Set, preferred func(*model.Node
 
 // isolatedReplica returns a copy of a replica that has the temporary volumes of a job, and can affect nothing else: it
 // has no network, no entries and no writable host directory.
-func (r *Registry) isolatedReplica(
+func (r *Area) isolatedReplica(
 	v View, set volumes.Set, j *model.VolumeJob,
 ) (*model.Service, *model.Instance, error) {
 	s, i, err := r.apps.NewReplica(v, set.Release, set.Number)
@@ -105,7 +105,7 @@ func (r *Registry) isolatedReplica(
 }
 
 // startChecks launches the isolated replica of a job, which must be a copy, after its backups were downloaded.
-func (r *Registry) startChecks(v View, w *Writes, j *model.VolumeJob) {
+func (r *Area) startChecks(v View, w *Writes, j *model.VolumeJob) {
 	var sets []volumes.Set
 	if a := v.App(j.AppID); a != nil {
 		sets = volumes.SetsOf(v, a)
@@ -154,7 +154,7 @@ func missedBackup(v View, j *model.VolumeJob, result *model.VolumeTaskResult) st
 const longestSteady = 5 * time.Second
 
 // judgeChecks returns whether the isolated replica of a job has passed or failed its checks, and why it has failed.
-func (r *Registry) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) (decided bool, reason string) {
+func (r *Area) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) (decided bool, reason string) {
 	a, s := v.App(j.AppID), v.Service(j.Service)
 	if a == nil || s == nil || core.IsEnding(s, v.AnyInstance(s.InstanceID)) {
 		return true, "its app or its instance was removed"
@@ -184,7 +184,7 @@ func (r *Registry) judgeChecks(ctx context.Context, v View, j *model.VolumeJob) 
 }
 
 // noteVerification records how a verification has ended, and removes its replica.
-func (r *Registry) noteVerification(v View, w *Writes, j *model.VolumeJob) {
+func (r *Area) noteVerification(v View, w *Writes, j *model.VolumeJob) {
 	r.apps.Stopwatches.Observe(model.AppID(j.ID), func(*core.Laps) {})
 	if s := v.Service(j.Service); s != nil {
 		r.fleet.BeginRemoval(v, w, s, "the verification has ended")

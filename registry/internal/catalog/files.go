@@ -12,7 +12,7 @@ import (
 )
 
 // FilesInUse returns the digests of the images and the checksums of the uploads that the servers must keep.
-func (r *Registry) FilesInUse() (digests, checksums []string) {
+func (r *Area) FilesInUse() (digests, checksums []string) {
 	v := r.View()
 	return slices.Sorted(maps.Keys(DigestsInUse(v))), slices.Sorted(maps.Keys(maps.Collect(uploadUsers(v))))
 }
@@ -58,7 +58,7 @@ func fileDescriptions(v View) map[string]string {
 }
 
 // FilesCondition returns FILES_DAMAGED, or nil. It names only what the view may see.
-func (r *Registry) FilesCondition(v View) *model.Condition {
+func (r *Area) FilesCondition(v View) *model.Condition {
 	if r.Files == nil {
 		return nil
 	}

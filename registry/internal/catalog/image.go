@@ -10,9 +10,9 @@ import (
 )
 
 // Image returns the server's image of that name, else the image pulled from that reference, else nil.
-func (r *Registry) Image(name string) *model.Image { return r.namedImage(r.View(), name) }
+func (r *Area) Image(name string) *model.Image { return r.namedImage(r.View(), name) }
 
-func (r *Registry) namedImage(v View, name string) *model.Image {
+func (r *Area) namedImage(v View, name string) *model.Image {
 	if i := v.Image(name); i != nil {
 		return i
 	}
@@ -20,7 +20,7 @@ func (r *Registry) namedImage(v View, name string) *model.Image {
 }
 
 // SharedSize returns the bytes of an image that the server stores for other images too.
-func (r *Registry) SharedSize(i *model.Image) (shared int64) {
+func (r *Area) SharedSize(i *model.Image) (shared int64) {
 	own := map[string]int64{}
 	if i.OCI != nil {
 		for _, l := range i.OCI.Layers {
@@ -43,7 +43,7 @@ func (r *Registry) SharedSize(i *model.Image) (shared int64) {
 }
 
 // StoredLayers returns those of the digests whose layers the server has, so that an import can leave them out.
-func (r *Registry) StoredLayers(ctx context.Context, digests []string) ([]string, error) {
+func (r *Area) StoredLayers(ctx context.Context, digests []string) ([]string, error) {
 	if err := r.mayPull(ctx); err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (r *Registry) StoredLayers(ctx context.Context, digests []string) ([]string
 }
 
 // Images returns a page of the server's images in order of their name.
-func (r *Registry) Images(page model.PageInput) (*model.ImageConnection, error) {
+func (r *Area) Images(page model.PageInput) (*model.ImageConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func (r *Registry) Images(page model.PageInput) (*model.ImageConnection, error) 
 
 // PutImage gives a stored archive a name. If the name belonged to another archive, it moves; instances launched from
 // that archive are not affected. Importing the same archive again changes nothing.
-func (r *Registry) PutImage(ctx context.Context, in model.Image) (*model.Image, int64, error) {
+func (r *Area) PutImage(ctx context.Context, in model.Image) (*model.Image, int64, error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -123,7 +123,7 @@ func (r *Registry) PutImage(ctx context.Context, in model.Image) (*model.Image, 
 
 // RemoveImage deletes an image's name, so that no new instance can be launched from it. It returns the image and the
 // number of instances that still use its archive, which is retained until they are terminated.
-func (r *Registry) RemoveImage(
+func (r *Area) RemoveImage(
 	ctx context.Context, name string,
 ) (out *model.Image, usedBy int, revision int64, err error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
@@ -150,7 +150,7 @@ func (r *Registry) RemoveImage(
 
 // ImageDigests returns the digests of all archives in use: those of images, of instances that are not terminated, and
 // of the releases that apps run or can roll back to.
-func (r *Registry) ImageDigests() map[string]bool { return DigestsInUse(r.View()) }
+func (r *Area) ImageDigests() map[string]bool { return DigestsInUse(r.View()) }
 
 // DigestsInUse returns the digests of the images that the server must retain.
 func DigestsInUse(v View) map[string]bool {

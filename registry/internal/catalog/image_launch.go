@@ -19,7 +19,7 @@ const launchWait = 3 * time.Second
 
 // FindImage returns the server's image that a name or reference means in a launch, or nil. A name that the server or a
 // node has wins over a reference.
-func (r *Registry) FindImage(v View, name string) *model.Image {
+func (r *Area) FindImage(v View, name string) *model.Image {
 	if i := v.Image(name); i != nil {
 		return i
 	}
@@ -30,7 +30,7 @@ func (r *Registry) FindImage(v View, name string) *model.Image {
 }
 
 // referenced returns the image that was pulled from a reference, or nil.
-func (r *Registry) referenced(v View, reference string) *model.Image {
+func (r *Area) referenced(v View, reference string) *model.Image {
 	ref, err := imageref.Parse(reference)
 	if err != nil {
 		return nil
@@ -58,7 +58,7 @@ func IsLocalImage(v View, name string) bool {
 
 // ProvideImage pulls the image of a launch if the cluster lacks it. While the pull continues, the error has its id as
 // the detail "pulling".
-func (r *Registry) ProvideImage(ctx context.Context, in *model.LaunchInstanceInput) error {
+func (r *Area) ProvideImage(ctx context.Context, in *model.LaunchInstanceInput) error {
 	v, plain := r.View(), model.CheckName("image", in.Image) == nil
 	if in.Image == model.DefaultImage || r.FindImage(v, in.Image) != nil || IsLocalImage(v, in.Image) {
 		return nil
@@ -118,7 +118,7 @@ func noImage(v View, name string) string {
 
 // ApplyImage gives a new instance what its image determines. An OCI image is pinned at once, because the settings of
 // the instance and of its service follow from it.
-func (r *Registry) ApplyImage(v View, i *model.Instance, in *model.LaunchInstanceInput) error {
+func (r *Area) ApplyImage(v View, i *model.Instance, in *model.LaunchInstanceInput) error {
 	image := r.FindImage(v, in.Image)
 	if err := CheckEnvNames(i.EnvNames, image); err != nil {
 		return err

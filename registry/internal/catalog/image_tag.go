@@ -28,7 +28,7 @@ type tagLookup struct {
 
 // ImageTag asks the registry of an image for the present digest of its tag. It returns nil if the image does not exist,
 // or was not pulled by a tag.
-func (r *Registry) ImageTag(ctx context.Context, name string) *model.ImageTag {
+func (r *Area) ImageTag(ctx context.Context, name string) *model.ImageTag {
 	image := r.Image(name)
 	if image == nil || image.OCI == nil || r.ImageSource == nil || r.Logins == nil {
 		return nil
@@ -53,7 +53,7 @@ func (r *Registry) ImageTag(ctx context.Context, name string) *model.ImageTag {
 	return l.get()
 }
 
-func (r *Registry) lookUpTag(ctx context.Context, ref imageref.Ref, l *tagLookup) *model.ImageTag {
+func (r *Area) lookUpTag(ctx context.Context, ref imageref.Ref, l *tagLookup) *model.ImageTag {
 	ctx, cancel := context.WithTimeout(ctx, tagTime)
 	defer cancel()
 	var tag model.ImageTag

@@ -9,7 +9,7 @@ import (
 )
 
 // RegistryLogins returns the settings of all OCI registries without their secrets, sorted by host.
-func (r *Registry) RegistryLogins(ctx context.Context) ([]*model.RegistryLogin, error) {
+func (r *Area) RegistryLogins(ctx context.Context) ([]*model.RegistryLogin, error) {
 	if err := r.mayPull(ctx); err != nil {
 		return nil, err
 	}
@@ -21,7 +21,7 @@ func (r *Registry) RegistryLogins(ctx context.Context) ([]*model.RegistryLogin, 
 }
 
 // login returns the settings of a registry; without any, those for anonymous access.
-func (r *Registry) login(ctx context.Context, host string) (l model.RegistryLogin, found bool, err error) {
+func (r *Area) login(ctx context.Context, host string) (l model.RegistryLogin, found bool, err error) {
 	all, err := r.Logins.RegistryLogins(ctx)
 	if i := slices.IndexFunc(all, func(l *model.RegistryLogin) bool { return l.Host == host }); i >= 0 {
 		return *all[i], true, nil
@@ -31,7 +31,7 @@ func (r *Registry) login(ctx context.Context, host string) (l model.RegistryLogi
 
 // LoginRegistry stores the settings of an OCI registry, after the registry has accepted them. A new password keeps the
 // earlier CA and permission for plain HTTP. The earlier password is never sent with new settings.
-func (r *Registry) LoginRegistry(ctx context.Context, in model.RegistryLogin) (*model.RegistryLogin, int64, error) {
+func (r *Area) LoginRegistry(ctx context.Context, in model.RegistryLogin) (*model.RegistryLogin, int64, error) {
 	if err := r.mayPull(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -57,7 +57,7 @@ func (r *Registry) LoginRegistry(ctx context.Context, in model.RegistryLogin) (*
 }
 
 // LogoutRegistry deletes the settings of an OCI registry. NOT_FOUND: there are none.
-func (r *Registry) LogoutRegistry(ctx context.Context, host string) (*model.RegistryLogin, int64, error) {
+func (r *Area) LogoutRegistry(ctx context.Context, host string) (*model.RegistryLogin, int64, error) {
 	if err := r.mayPull(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -81,7 +81,7 @@ func (r *Registry) LogoutRegistry(ctx context.Context, host string) (*model.Regi
 }
 
 // auditLogin comes before the change, so that none is made without an entry, or with a key that was revoked meanwhile.
-func (r *Registry) auditLogin(ctx context.Context, host string) (int64, error) {
+func (r *Area) auditLogin(ctx context.Context, host string) (int64, error) {
 	p := model.PrincipalOf(ctx)
 	p.Target = host
 	return r.Mutate(model.WithPrincipal(ctx, p), func(View, *Writes) error { return nil })

@@ -45,7 +45,7 @@ type pull struct {
 }
 
 // Run runs the pulls until ctx ends. They continue when their callers leave.
-func (r *Registry) Run(ctx context.Context) error {
+func (r *Area) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for {
@@ -58,7 +58,7 @@ func (r *Registry) Run(ctx context.Context) error {
 	}
 }
 
-func (r *Registry) mayPull(ctx context.Context) error {
+func (r *Area) mayPull(ctx context.Context) error {
 	if r.ImageSource == nil || r.Logins == nil {
 		return model.Errorf(model.Invalid, "this server does not pull images: import the image")
 	}
@@ -67,12 +67,12 @@ func (r *Registry) mayPull(ctx context.Context) error {
 
 // PullImage starts to pull an image, or joins a pull of it that runs. It returns the progress when the pull has ended
 // or in.Wait is over. Errors that concern the image or its registry have the detail "registry".
-func (r *Registry) PullImage(ctx context.Context, in model.PullImageInput) (*model.ImagePull, int64, error) {
+func (r *Area) PullImage(ctx context.Context, in model.PullImageInput) (*model.ImagePull, int64, error) {
 	return r.pullImage(ctx, in, false)
 }
 
 // pullImage is PullImage. A caller that cannot keep the id gets the error of a pull that no caller has fetched.
-func (r *Registry) pullImage(
+func (r *Area) pullImage(
 	ctx context.Context, in model.PullImageInput, noID bool,
 ) (*model.ImagePull, int64, error) {
 	if err := cmp.Or(in.Validate(), r.mayPull(ctx)); err != nil {
@@ -109,7 +109,7 @@ func imageName(ref imageref.Ref, defaultRegistry string) string {
 	return ref.String()
 }
 
-func (r *Registry) joinPull(ctx context.Context, name string, ref imageref.Ref, id string, noID bool) (*pull, error) {
+func (r *Area) joinPull(ctx context.Context, name string, ref imageref.Ref, id string, noID bool) (*pull, error) {
 	ref = ref.In(r.Opts.DefaultRegistry)
 	r.Pulls.mu.Lock()
 	defer r.Pulls.mu.Unlock()
@@ -138,7 +138,7 @@ func (r *Registry) joinPull(ctx context.Context, name string, ref imageref.Ref, 
 	return job, nil
 }
 
-func (r *Registry) runPull(ctx context.Context, job *pull, ref imageref.Ref) {
+func (r *Area) runPull(ctx context.Context, job *pull, ref imageref.Ref) {
 	defer close(job.done)
 	var image *model.Image
 	var revision int64
@@ -186,7 +186,7 @@ func ofRegistry(err error, host string) error {
 }
 
 // Architectures returns the architectures of the nodes that run instances, sorted; without any, that of the server.
-func (r *Registry) Architectures() []string {
+func (r *Area) Architectures() []string {
 	found := map[string]bool{}
 	for n := range r.View().LiveNodes() {
 		if a := n.Architecture(); a != "" && n.Role == model.Compute {

@@ -9,7 +9,7 @@ import (
 )
 
 // RetainUpload retains the upload that a deployUrl names, if any.
-func (r *Registry) RetainUpload(deployURL string) error {
+func (r *Area) RetainUpload(deployURL string) error {
 	if checksum := model.UploadChecksum(deployURL); checksum != "" && r.Uploads != nil {
 		return r.Uploads.Retain(checksum)
 	}
@@ -18,7 +18,7 @@ func (r *Registry) RetainUpload(deployURL string) error {
 
 // UsesUpload reports whether a service or an app in the caller's scope needs an upload. For the key of a node, only
 // the services on that node count.
-func (r *Registry) UsesUpload(ctx context.Context, checksum string) bool {
+func (r *Area) UsesUpload(ctx context.Context, checksum string) bool {
 	v, node := r.ViewFor(ctx), model.PrincipalOf(ctx).NodeUID
 	for s := range v.ServicesUsing(checksum) {
 		if node == "" || node == state.NodeOf(v.AnyInstance(s.InstanceID)) {
@@ -34,7 +34,7 @@ func (r *Registry) UsesUpload(ctx context.Context, checksum string) bool {
 }
 
 // AuditUpload records in the audit log that the caller has stored an upload.
-func (r *Registry) AuditUpload(ctx context.Context, u model.Upload) error {
+func (r *Area) AuditUpload(ctx context.Context, u model.Upload) error {
 	p := model.PrincipalOf(ctx)
 	_, err := r.Commits.Submit(ctx, p.Actor(), r.WithKeyCheck(p, func(_ View, w *Writes) error {
 		e := r.NewAuditEntry(p)

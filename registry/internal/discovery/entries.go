@@ -14,7 +14,7 @@ import (
 
 // entriesOf returns the entries of a service, with empty fields filled in. It leaves out invalid ones, which
 // EntryProblems explains.
-func (r *Registry) entriesOf(v View, s *model.Service) []model.Registration {
+func (r *Area) entriesOf(v View, s *model.Service) []model.Registration {
 	var out []model.Registration
 	for k := range s.RegisterWhenStable {
 		if entry, err := EntryOf(v, s, &s.RegisterWhenStable[k]); err == nil {
@@ -29,7 +29,7 @@ func (r *Registry) entriesOf(v View, s *model.Service) []model.Registration {
 // refreshes an entry only after the first heartbeat of its node, which must come before the entry expires.
 const beatsPerTTL = 3
 
-func (r *Registry) atLeast(ttl *time.Duration) *time.Duration {
+func (r *Area) atLeast(ttl *time.Duration) *time.Duration {
 	least := (beatsPerTTL*r.Opts.Liveness.Interval + time.Second - 1).Truncate(time.Second)
 	if ttl == nil || *ttl == model.RegistrationTTLForever || *ttl >= least {
 		return ttl
@@ -38,7 +38,7 @@ func (r *Registry) atLeast(ttl *time.Duration) *time.Duration {
 }
 
 // EntryProblems returns why entries of a service cannot be published.
-func (r *Registry) EntryProblems(s *model.Service) []string {
+func (r *Area) EntryProblems(s *model.Service) []string {
 	problems := []string{}
 	for k := range s.RegisterWhenStable {
 		if _, err := EntryOf(r.View(), s, &s.RegisterWhenStable[k]); err != nil {
@@ -50,20 +50,20 @@ func (r *Registry) EntryProblems(s *model.Service) []string {
 
 // NotRegistered returns why a service's entries are not in the discovery feed. It returns "" when they are, or when the
 // service has none.
-func (r *Registry) NotRegistered(s *model.Service) string {
+func (r *Area) NotRegistered(s *model.Service) string {
 	reason, _ := r.notRegistered(s)
 	return reason
 }
 
 // IsWithheld reports whether the discovery feed lacks the entries of a healthy service. A service that is about to be
 // published is not withheld.
-func (r *Registry) IsWithheld(s *model.Service) bool {
+func (r *Area) IsWithheld(s *model.Service) bool {
 	reason, soon := r.notRegistered(s)
 	return reason != "" && !soon && s.Status == model.ServiceRunning && r.fleet.ServiceHealth(s) == model.HealthOK
 }
 
 // notRegistered returns the reason, and whether the entries are about to be published.
-func (r *Registry) notRegistered(s *model.Service) (reason string, soon bool) {
+func (r *Area) notRegistered(s *model.Service) (reason string, soon bool) {
 	v := r.View()
 	switch {
 	case len(s.RegisterWhenStable) == 0 || s.Gone() || v.HasEntries(s.ID):

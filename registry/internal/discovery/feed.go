@@ -37,14 +37,14 @@ type feedState struct {
 }
 
 // FeedSynced records that all entries of other publishers are known up to now.
-func (r *Registry) FeedSynced() {
+func (r *Area) FeedSynced() {
 	r.FeedState.mu.Lock()
 	defer r.FeedState.mu.Unlock()
 	r.FeedState.complete, r.FeedState.asOf, r.FeedState.reason = true, r.Opts.Now(), ""
 }
 
 // FeedLost records that the feed cannot be reached, and why.
-func (r *Registry) FeedLost(reason string) {
+func (r *Area) FeedLost(reason string) {
 	r.FeedState.mu.Lock()
 	defer r.FeedState.mu.Unlock()
 	if r.FeedState.complete || r.FeedState.since.IsZero() {
@@ -78,7 +78,7 @@ func (f *feedState) WhyLost(now time.Time) (reason string, since time.Time) {
 }
 
 // TakeForeign stores entries of other publishers in one commit. A refresh that changes nothing causes no change.
-func (r *Registry) TakeForeign(ctx context.Context, news []Foreign) error {
+func (r *Area) TakeForeign(ctx context.Context, news []Foreign) error {
 	return r.MutateAsSystem(ctx, func(v View, w *Writes) error {
 		for _, n := range news {
 			r.takeForeign(v, w, n)
@@ -87,7 +87,7 @@ func (r *Registry) TakeForeign(ctx context.Context, news []Foreign) error {
 	})
 }
 
-func (r *Registry) takeForeign(v View, w *Writes, n Foreign) {
+func (r *Area) takeForeign(v View, w *Writes, n Foreign) {
 	key := model.ForeignEntryKey(n.Subject)
 	before := v.Entry(key)
 	if n.Entry == nil {
@@ -106,7 +106,7 @@ func (r *Registry) takeForeign(v View, w *Writes, n Foreign) {
 }
 
 // ForeignSubjects returns the sorted subjects of all entries of other publishers. A resync compares them with the feed.
-func (r *Registry) ForeignSubjects() []string {
+func (r *Area) ForeignSubjects() []string {
 	var subjects []string
 	for e := range r.View().Entries() {
 		if !e.Own {
@@ -126,7 +126,7 @@ func sameRegistration(a, b *model.Registration) bool {
 
 // VerifyFeed compares the discovery feed with the entries that this cluster should have there. With repair, it corrects
 // the differences. CONFLICT: this server publishes nothing.
-func (r *Registry) VerifyFeed(ctx context.Context, repair bool) ([]model.FeedFinding, error) {
+func (r *Area) VerifyFeed(ctx context.Context, repair bool) ([]model.FeedFinding, error) {
 	if r.Feed == nil {
 		return nil, model.Errorf(model.Conflict, "this server publishes nothing")
 	}

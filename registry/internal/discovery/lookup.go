@@ -14,7 +14,7 @@ import (
 // Registrations returns the entries that match the filter, own and foreign. It reads only memory. With preferred, it
 // returns only the entries of the best available priority that are not stale, or all entries if all are stale. If other
 // publishers have an entry that is also an own one, only the own one is returned.
-func (r *Registry) Registrations(f model.RegistrationFilter, preferred bool) (*model.Registrations, error) {
+func (r *Area) Registrations(f model.RegistrationFilter, preferred bool) (*model.Registrations, error) {
 	if err := f.Normalise(); err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func (r *Registry) Registrations(f model.RegistrationFilter, preferred bool) (*m
 }
 
 // WatchRegistrations streams entries that are registered, changed or removed. Refreshes are not events.
-func (r *Registry) WatchRegistrations(
+func (r *Area) WatchRegistrations(
 	ctx context.Context, f model.RegistrationFilter, q watch.Request,
 ) (<-chan *model.Event, error) {
 	if err := f.Normalise(); err != nil {
@@ -60,7 +60,7 @@ func (r *Registry) WatchRegistrations(
 
 // Register creates an entry, or changes an entry from an earlier call. FORBIDDEN: the entry is outside of the key's
 // scope.
-func (r *Registry) Register(ctx context.Context, in model.RegisterInput) (*model.Entry, int64, error) {
+func (r *Area) Register(ctx context.Context, in model.RegisterInput) (*model.Entry, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
@@ -107,7 +107,7 @@ func (r *Registry) Register(ctx context.Context, in model.RegisterInput) (*model
 }
 
 // Deregister deletes an entry that was created by Register. CONFLICT: the entry belongs to a service.
-func (r *Registry) Deregister(ctx context.Context, in model.DeregisterInput) (*model.Entry, int64, error) {
+func (r *Area) Deregister(ctx context.Context, in model.DeregisterInput) (*model.Entry, int64, error) {
 	entry := model.Registration{
 		Cluster:  in.Cluster,
 		Protocol: in.Protocol,
@@ -170,7 +170,7 @@ type Withheld struct {
 }
 
 // Withheld returns the entries of services that should run but are not stable, and therefore not in the feed.
-func (r *Registry) Withheld(f model.RegistrationFilter) ([]Withheld, error) {
+func (r *Area) Withheld(f model.RegistrationFilter) ([]Withheld, error) {
 	if err := f.Normalise(); err != nil {
 		return nil, err
 	}

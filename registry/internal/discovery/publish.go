@@ -19,7 +19,7 @@ type publishedEntries struct {
 
 // publish passes changed own entries to the feed. The feed receives all of them at the start, after the state was
 // loaded again, and whenever controller.FullPassEvery has passed.
-func (r *Registry) publish(ctx context.Context, p *publishedEntries) {
+func (r *Area) publish(ctx context.Context, p *publishedEntries) {
 	if r.Feed == nil {
 		return
 	}
@@ -64,7 +64,7 @@ func (p *publishedEntries) touched(changes []*model.Change) map[string]*model.Re
 	return touched
 }
 
-func (r *Registry) feedEntries(v View, p *publishedEntries) (entries []core.FeedEntry) {
+func (r *Area) feedEntries(v View, p *publishedEntries) (entries []core.FeedEntry) {
 	for e := range v.Entries() {
 		if e.Own {
 			entries = append(entries, r.feedEntry(v, e, p))
@@ -73,7 +73,7 @@ func (r *Registry) feedEntries(v View, p *publishedEntries) (entries []core.Feed
 	return entries
 }
 
-func (r *Registry) feedEntry(v View, e *model.Entry, p *publishedEntries) core.FeedEntry {
+func (r *Area) feedEntry(v View, e *model.Entry, p *publishedEntries) core.FeedEntry {
 	entry := core.FeedEntry{Registration: &e.Registration, Refresh: r.refreshes(v, e)}
 	if entry.Refresh {
 		delete(p.unheard, e.Key)
@@ -85,7 +85,7 @@ func (r *Registry) feedEntry(v View, e *model.Entry, p *publishedEntries) core.F
 
 // refreshes reports whether an entry may be refreshed. The entry of a service whose node has not sent a heartbeat since
 // the server started expires.
-func (r *Registry) refreshes(v View, e *model.Entry) bool {
+func (r *Area) refreshes(v View, e *model.Entry) bool {
 	if e.Status == model.EntryStale || slices.Contains(e.Owners, model.ManualOwner) {
 		return true
 	}

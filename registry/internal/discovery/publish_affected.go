@@ -89,7 +89,7 @@ func (g *publishPolicy) prune(v View, id model.ServiceID) {
 
 // entriesOfServices returns the entries that some services have or should have, by key and with all of their owners.
 // Those that should not exist are nil. For these entries, the result is that of allEntries.
-func (r *Registry) entriesOfServices(
+func (r *Area) entriesOfServices(
 	v View, g *publishPolicy, services map[model.ServiceID]bool,
 ) map[string]*model.Entry {
 	claims := map[model.ServiceID]claim{}
@@ -127,7 +127,7 @@ func (r *Registry) entriesOfServices(
 }
 
 // claimOfID is claimOf for a service that may be gone.
-func (r *Registry) claimOfID(v View, g *publishPolicy, id model.ServiceID) claim {
+func (r *Area) claimOfID(v View, g *publishPolicy, id model.ServiceID) claim {
 	if s := v.Service(id); s != nil && registers(s) {
 		return r.claimOf(v, g, s)
 	}
@@ -144,7 +144,7 @@ func compareServiceIDs(a, b model.ServiceID) int {
 
 // CompareEvaluations returns the entries that the publish policy would write now, after evaluating only the affected
 // services and after evaluating all. Tests require them to be equal. The policy must not run meanwhile.
-func (r *Registry) CompareEvaluations(ctx context.Context) (affected, all map[string]*model.Entry) {
+func (r *Area) CompareEvaluations(ctx context.Context) (affected, all map[string]*model.Entry) {
 	g := r.policy.clone()
 	work := g.queue.Take(ctx, r.Hub)
 	v := r.View()

@@ -36,7 +36,7 @@ func newPublishPolicy() *publishPolicy {
 }
 
 // Run commits and publishes the entries of stable services until ctx ends.
-func (r *Registry) Run(ctx context.Context) error {
+func (r *Area) Run(ctx context.Context) error {
 	return controller.Loop{
 		Hub:         r.Hub,
 		Wake:        r.heartbeats.FirstHeard,
@@ -45,7 +45,7 @@ func (r *Registry) Run(ctx context.Context) error {
 	}.Run(ctx)
 }
 
-func (r *Registry) publishDueServices(ctx context.Context) time.Duration {
+func (r *Area) publishDueServices(ctx context.Context) time.Duration {
 	waits := r.updateEntries(ctx, r.policy)
 	r.publish(ctx, &r.published)
 	if waits {
@@ -55,7 +55,7 @@ func (r *Registry) publishDueServices(ctx context.Context) time.Duration {
 }
 
 // updateEntries commits the entries of stable services. It reports whether the passing of time alone may change them.
-func (r *Registry) updateEntries(ctx context.Context, g *publishPolicy) (waits bool) {
+func (r *Area) updateEntries(ctx context.Context, g *publishPolicy) (waits bool) {
 	work := g.queue.Take(ctx, r.Hub)
 	v := r.View()
 	due := g.due(v, work)
@@ -80,7 +80,7 @@ func (r *Registry) updateEntries(ctx context.Context, g *publishPolicy) (waits b
 
 // outdatedEntries evaluates services. It returns the entries that the state should have and does not, by key; nil: the
 // entry is to be deleted.
-func (r *Registry) outdatedEntries(v View, g *publishPolicy, due dueServices) map[string]*model.Entry {
+func (r *Area) outdatedEntries(v View, g *publishPolicy, due dueServices) map[string]*model.Entry {
 	var wanted map[string]*model.Entry
 	if due.All {
 		wanted = r.allEntries(v, g)
@@ -95,7 +95,7 @@ func (r *Registry) outdatedEntries(v View, g *publishPolicy, due dueServices) ma
 }
 
 // writeEntries writes outdated entries. Deletions come first.
-func (r *Registry) writeEntries(v View, w *Writes, outdated map[string]*model.Entry) {
+func (r *Area) writeEntries(v View, w *Writes, outdated map[string]*model.Entry) {
 	keys := slices.Sorted(maps.Keys(outdated))
 	for _, key := range keys {
 		if outdated[key] == nil {
@@ -132,7 +132,7 @@ func sameEntry(a, b *model.Entry) bool {
 
 // allEntries returns all own entries that should exist, by key: those registered by hand and those of stable services.
 // Existing entries that should not are nil.
-func (r *Registry) allEntries(v View, g *publishPolicy) map[string]*model.Entry {
+func (r *Area) allEntries(v View, g *publishPolicy) map[string]*model.Entry {
 	wanted := map[string]*model.Entry{}
 	for e := range v.Entries() {
 		if e.Own {
@@ -177,7 +177,7 @@ type claim struct {
 	entries []model.Registration
 }
 
-func (r *Registry) claimOf(v View, g *publishPolicy, s *model.Service) claim {
+func (r *Area) claimOf(v View, g *publishPolicy, s *model.Service) claim {
 	status, later := r.stable(v, g, s)
 	if later {
 		g.waiting[s.ID] = true
@@ -220,7 +220,7 @@ func (o owned) add(entry model.Registration, id model.ServiceID, status model.En
 
 // stable returns the status with which a service's entries should be published, or "" when they should not be. later
 // reports whether the passing of time alone may change that.
-func (r *Registry) stable(v View, g *publishPolicy, s *model.Service) (status model.EntryStatus, later bool) {
+func (r *Area) stable(v View, g *publishPolicy, s *model.Service) (status model.EntryStatus, later bool) {
 	published := v.HasEntries(s.ID)
 	switch why := WhyUnstable(v, s); {
 	case why == "" && published:
@@ -304,13 +304,13 @@ func fails(v View, s *model.Service) bool {
 }
 
 // heardOf reports whether the service's node has sent a recent heartbeat to this server process.
-func (r *Registry) heardOf(v View, s *model.Service) bool {
+func (r *Area) heardOf(v View, s *model.Service) bool {
 	at := r.heartbeats.Beats.LastSeen(state.NodeOf(v.AnyInstance(s.InstanceID)))
 	return !at.IsZero() && time.Since(at) < r.Opts.Liveness.UnhealthyAfter
 }
 
 // goneBecause returns why an entry is deleted.
-func (r *Registry) goneBecause(v View, e *model.Entry) string {
+func (r *Area) goneBecause(v View, e *model.Entry) string {
 	for _, owner := range e.Owners {
 		s := v.Service(model.ServiceID(owner))
 		if s == nil || s.Gone() {

@@ -13,7 +13,7 @@ import (
 // DrainNode cordons a node and waits until its instances end. Apps move their replicas away. At the deadline it stops
 // the remaining instances. Each step is a change of the node: draining, deadline passed, drained. Draining again moves
 // the deadline. UncordonNode cancels the drain, and does not start instances again.
-func (r *Registry) DrainNode(ctx context.Context, in model.DrainNodeInput) (*model.Node, int64, error) {
+func (r *Area) DrainNode(ctx context.Context, in model.DrainNodeInput) (*model.Node, int64, error) {
 	if err := model.CheckText("reason", in.Reason, model.MaxReasonBytes); err != nil {
 		return nil, 0, err
 	}
@@ -70,7 +70,7 @@ func drainSteps(v View, now time.Time) (due []drainStep) {
 }
 
 // drainStep completes a drain, or stops the remaining instances at its deadline.
-func (r *Registry) drainStep(v View, w *Writes, d drainStep, now time.Time) {
+func (r *Area) drainStep(v View, w *Writes, d drainStep, now time.Time) {
 	after := d.node.Clone()
 	drain := *d.node.Drain
 	after.Drain = &drain
@@ -121,7 +121,7 @@ func drainService(s *model.Service, i *model.Instance, now time.Time) *time.Time
 
 // drainInstance returns until when an instance continues that is to stop or restart: the latest time of its services,
 // or nil when it ends at once.
-func (r *Registry) drainInstance(v View, i *model.Instance) *time.Time {
+func (r *Area) drainInstance(v View, i *model.Instance) *time.Time {
 	now := state.Stamp(r.Opts.Now())
 	var until *time.Time
 	for _, s := range v.ServicesOf(i.ID) {
@@ -144,7 +144,7 @@ func ahead(t *time.Time, now time.Time) *time.Time {
 }
 
 // draining appends the duration of the drain to the reason of a status.
-func (r *Registry) draining(reason string, until *time.Time) string {
+func (r *Area) draining(reason string, until *time.Time) string {
 	if until == nil {
 		return reason
 	}

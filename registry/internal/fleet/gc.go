@@ -10,7 +10,7 @@ import (
 
 // CollectGarbage fails instances that found no node in time, advances drains, and deletes the instances, services and
 // nodes that are past their retention.
-func (r *Registry) CollectGarbage(v View, w *Writes, now time.Time) {
+func (r *Area) CollectGarbage(v View, w *Writes, now time.Time) {
 	for _, i := range r.overdueInstances(v, now) {
 		next := i.Clone()
 		at := state.Stamp(now)
@@ -35,7 +35,7 @@ func (r *Registry) CollectGarbage(v View, w *Writes, now time.Time) {
 	}
 }
 
-func (r *Registry) overdueInstances(v View, now time.Time) (due []*model.Instance) {
+func (r *Area) overdueInstances(v View, now time.Time) (due []*model.Instance) {
 	for i := range v.InstancesIn(model.Pending) {
 		if i.QueueDeadline != nil && !now.Before(*i.QueueDeadline) {
 			due = append(due, i)
@@ -44,7 +44,7 @@ func (r *Registry) overdueInstances(v View, now time.Time) (due []*model.Instanc
 	return due
 }
 
-func (r *Registry) outlivedInstances(v View, now time.Time) (due []*model.Instance) {
+func (r *Area) outlivedInstances(v View, now time.Time) (due []*model.Instance) {
 	for i := range v.InstancesIn(model.Terminated) {
 		if r.hasOutlived(v, i, now) {
 			due = append(due, i)
@@ -54,7 +54,7 @@ func (r *Registry) outlivedInstances(v View, now time.Time) (due []*model.Instan
 }
 
 // hasOutlived reports whether the retention of an instance has ended. It lasts while a node port of its services rests.
-func (r *Registry) hasOutlived(v View, i *model.Instance, now time.Time) bool {
+func (r *Area) hasOutlived(v View, i *model.Instance, now time.Time) bool {
 	if i.Status != model.Terminated || i.TerminatedAt == nil || now.Sub(*i.TerminatedAt) < r.Opts.TerminatedTTL {
 		return false
 	}
@@ -68,7 +68,7 @@ func (r *Registry) hasOutlived(v View, i *model.Instance, now time.Time) bool {
 
 // outlivedNodes returns the pruned nodes whose time to return has passed. A node is retained while an instance refers
 // to it, because its return could bring the instance back.
-func (r *Registry) outlivedNodes(v View, now time.Time) (due []*model.Node) {
+func (r *Area) outlivedNodes(v View, now time.Time) (due []*model.Node) {
 	for n := range v.Nodes() {
 		if n.Status == model.Pruned && now.Sub(n.StatusSince) >= r.Opts.Tombstone && !refersTo(v, n.UID) {
 			due = append(due, n)
@@ -79,7 +79,7 @@ func (r *Registry) outlivedNodes(v View, now time.Time) (due []*model.Node) {
 
 // outlivedServices returns the removed services whose retention has ended. It leaves out services that are deleted with
 // their instances.
-func (r *Registry) outlivedServices(v View, now time.Time) (due []*model.Service) {
+func (r *Area) outlivedServices(v View, now time.Time) (due []*model.Service) {
 	for s := range v.Services() {
 		if s.RemovedAt == nil || now.Sub(*s.RemovedAt) < r.Opts.TerminatedTTL || r.PortRange().Rests(s, now) {
 			continue

@@ -13,12 +13,12 @@ import (
 )
 
 // Instance returns the instance, or nil when there is none.
-func (r *Registry) Instance(scope state.Scope, id model.InstanceID) *model.Instance {
+func (r *Area) Instance(scope state.Scope, id model.InstanceID) *model.Instance {
 	return r.ViewOf(scope).Instance(id)
 }
 
 // Instances returns a page of the instances in order of their number.
-func (r *Registry) Instances(
+func (r *Area) Instances(
 	scope state.Scope, f *model.InstanceFilter, page model.PageInput,
 ) (*model.InstanceConnection, error) {
 	limit, err := page.Limit()
@@ -77,7 +77,7 @@ func ResolveInstanceFilter(v View, f *model.InstanceFilter) (*model.InstanceFilt
 // LaunchInstance creates an instance and places it on a node. If no node fits and Queue is set, the instance waits for
 // one. It returns after the commit; the node provisions the instance afterwards. A repeated requestId returns the
 // instance that it created, in its present state.
-func (r *Registry) LaunchInstance(ctx context.Context, in model.LaunchInstanceInput) (*model.Instance, int64, error) {
+func (r *Area) LaunchInstance(ctx context.Context, in model.LaunchInstanceInput) (*model.Instance, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
@@ -124,7 +124,7 @@ func (r *Registry) LaunchInstance(ctx context.Context, in model.LaunchInstanceIn
 }
 
 // launch returns a new instance, placed or waiting. service is the service to deploy into it, or nil.
-func (r *Registry) launch(v View, in *model.LaunchInstanceInput, service *model.Service) (*model.Instance, error) {
+func (r *Area) launch(v View, in *model.LaunchInstanceInput, service *model.Service) (*model.Instance, error) {
 	i := r.NewInstance(v, in)
 	if in.NodeID != nil {
 		n := v.LiveNode(*in.NodeID)
@@ -160,7 +160,7 @@ func (r *Registry) launch(v View, in *model.LaunchInstanceInput, service *model.
 }
 
 // NewInstance returns an instance for an input, without a node.
-func (r *Registry) NewInstance(v View, in *model.LaunchInstanceInput) *model.Instance {
+func (r *Area) NewInstance(v View, in *model.LaunchInstanceInput) *model.Instance {
 	size := in.Size()
 	now := state.Stamp(r.Opts.Now())
 	i := &model.Instance{
@@ -193,7 +193,7 @@ func (r *Registry) NewInstance(v View, in *model.LaunchInstanceInput) *model.Ins
 
 // StartInstance starts an instance that was stopped or has failed, on its node and with a new generation. It changes
 // nothing if the instance runs.
-func (r *Registry) StartInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+func (r *Area) StartInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
 	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
 		switch i.Status {
 		case model.Running, model.Provisioning, model.Pending:
@@ -206,7 +206,7 @@ func (r *Registry) StartInstance(ctx context.Context, id model.InstanceID) (*mod
 }
 
 // RestartInstance stops an instance and starts it with a new generation.
-func (r *Registry) RestartInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+func (r *Area) RestartInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
 	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
 		switch i.Status {
 		case model.Running, model.Provisioning, model.Stopped, model.Failed:
@@ -218,7 +218,7 @@ func (r *Registry) RestartInstance(ctx context.Context, id model.InstanceID) (*m
 
 // begin starts a new generation of an instance on its node. NO_CAPACITY: the instance had released its capacity, and it
 // no longer fits.
-func (r *Registry) begin(v View, w *Writes, i *model.Instance, reason string) (*model.Instance, error) {
+func (r *Area) begin(v View, w *Writes, i *model.Instance, reason string) (*model.Instance, error) {
 	if i.NodeUID == "" {
 		return nil, model.Errorf(model.Conflict,
 			"instance %s was never placed on a node: terminate it and launch a new one", i.ID)
@@ -249,7 +249,7 @@ func (r *Registry) begin(v View, w *Writes, i *model.Instance, reason string) (*
 
 // StopInstance stops an instance, which keeps its id and its disk. If it has ended already, only its desired state
 // changes.
-func (r *Registry) StopInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+func (r *Area) StopInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
 	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
 		switch i.Status {
 		case model.Running, model.Provisioning:
@@ -265,7 +265,7 @@ func (r *Registry) StopInstance(ctx context.Context, id model.InstanceID) (*mode
 }
 
 // stop orders a node to stop an instance after its services have drained.
-func (r *Registry) stop(v View, w *Writes, i *model.Instance, reason string) *model.Instance {
+func (r *Area) stop(v View, w *Writes, i *model.Instance, reason string) *model.Instance {
 	next := i.Clone()
 	next.Desired, next.DrainUntil = model.WantStopped, r.drainInstance(v, i)
 	reason = r.draining(reason, next.DrainUntil)
@@ -278,14 +278,14 @@ func (r *Registry) stop(v View, w *Writes, i *model.Instance, reason string) *mo
 
 // TerminateInstance deletes an instance and its disk. The instance is TERMINATING until its node confirms that nothing
 // of it is left.
-func (r *Registry) TerminateInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+func (r *Area) TerminateInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
 	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
 		return r.BeginTermination(v, w, i, "termination was requested"), nil
 	})
 }
 
 // BeginTermination deletes an instance, unless its termination has begun.
-func (r *Registry) BeginTermination(v View, w *Writes, i *model.Instance, reason string) *model.Instance {
+func (r *Area) BeginTermination(v View, w *Writes, i *model.Instance, reason string) *model.Instance {
 	if i.Status == model.Terminating || i.Status == model.Terminated {
 		return i
 	}
@@ -306,7 +306,7 @@ func (r *Registry) BeginTermination(v View, w *Writes, i *model.Instance, reason
 // AdoptInstance takes an UNKNOWN instance and its services under management. It is then treated like an instance that
 // was launched here, and keeps running or stays stopped as it was found. For a managed instance, it adopts the UNKNOWN
 // services in it.
-func (r *Registry) AdoptInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
+func (r *Area) AdoptInstance(ctx context.Context, id model.InstanceID) (*model.Instance, int64, error) {
 	return r.changeInstance(ctx, id, func(v View, w *Writes, i *model.Instance) (*model.Instance, error) {
 		if i.Status != model.Unknown {
 			if some, err := r.adoptServices(v, w, i); some || err != nil {
@@ -327,7 +327,7 @@ func (r *Registry) AdoptInstance(ctx context.Context, id model.InstanceID) (*mod
 }
 
 // changeInstance runs a mutation of one instance in the caller's scope.
-func (r *Registry) changeInstance(
+func (r *Area) changeInstance(
 	ctx context.Context, id model.InstanceID, change func(View, *Writes, *model.Instance) (*model.Instance, error),
 ) (*model.Instance, int64, error) {
 	if err := model.CheckID("id", string(id)); err != nil {

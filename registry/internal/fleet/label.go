@@ -9,7 +9,7 @@ import (
 
 // LabelNode edits a node's labels. The edits apply on top of the labels that the agent registers with, and persist when
 // it registers again.
-func (r *Registry) LabelNode(ctx context.Context, in model.LabelInput) (*model.Node, int64, error) {
+func (r *Area) LabelNode(ctx context.Context, in model.LabelInput) (*model.Node, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
@@ -32,7 +32,7 @@ func (r *Registry) LabelNode(ctx context.Context, in model.LabelInput) (*model.N
 }
 
 // LabelInstance edits an instance's labels.
-func (r *Registry) LabelInstance(ctx context.Context, in model.LabelInput) (*model.Instance, int64, error) {
+func (r *Area) LabelInstance(ctx context.Context, in model.LabelInput) (*model.Instance, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}

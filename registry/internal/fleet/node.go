@@ -11,12 +11,12 @@ import (
 )
 
 // Node returns the node of that id or uid, or nil when there is none.
-func (r *Registry) Node(scope state.Scope, id string) *model.Node {
+func (r *Area) Node(scope state.Scope, id string) *model.Node {
 	return r.ViewOf(scope).LiveNode(id)
 }
 
 // Nodes returns a page of the nodes in order of their id.
-func (r *Registry) Nodes(scope state.Scope, f *model.NodeFilter, page model.PageInput) (*model.NodeConnection, error) {
+func (r *Area) Nodes(scope state.Scope, f *model.NodeFilter, page model.PageInput) (*model.NodeConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -45,13 +45,13 @@ func (r *Registry) Nodes(scope state.Scope, f *model.NodeFilter, page model.Page
 }
 
 // Allocated returns the capacity that a node's instances have reserved.
-func (r *Registry) Allocated(n *model.Node) *model.Capacity {
+func (r *Area) Allocated(n *model.Node) *model.Capacity {
 	held := r.View().Allocation(n.UID).Held
 	return &held
 }
 
 // Free returns the capacity that a node has left for new instances, with over-commitment.
-func (r *Registry) Free(n *model.Node) *model.Capacity {
+func (r *Area) Free(n *model.Node) *model.Capacity {
 	u, total := r.View().Allocation(n.UID), r.Opts.Scheduler.Total(n)
 	return &model.Capacity{
 		CPUPercent: max(total.CPUPercent-u.Held.CPUPercent, 0),
@@ -61,12 +61,12 @@ func (r *Registry) Free(n *model.Node) *model.Capacity {
 }
 
 // DesiredRevision returns the revision of the last change to the node's assignments.
-func (r *Registry) DesiredRevision(n *model.Node) int64 {
+func (r *Area) DesiredRevision(n *model.Node) int64 {
 	return r.View().Allocation(n.UID).DesiredRevision
 }
 
 // CordonNode excludes a node from the placement of new instances.
-func (r *Registry) CordonNode(ctx context.Context, id, reason string) (*model.Node, int64, error) {
+func (r *Area) CordonNode(ctx context.Context, id, reason string) (*model.Node, int64, error) {
 	if err := model.CheckText("reason", reason, model.MaxReasonBytes); err != nil {
 		return nil, 0, err
 	}
@@ -77,11 +77,11 @@ func (r *Registry) CordonNode(ctx context.Context, id, reason string) (*model.No
 }
 
 // UncordonNode permits new instances on a node again. It cancels a drain.
-func (r *Registry) UncordonNode(ctx context.Context, id string) (*model.Node, int64, error) {
+func (r *Area) UncordonNode(ctx context.Context, id string) (*model.Node, int64, error) {
 	return r.setSchedulable(ctx, id, true, "uncordoned")
 }
 
-func (r *Registry) setSchedulable(
+func (r *Area) setSchedulable(
 	ctx context.Context, id string, schedulable bool, reason string,
 ) (*model.Node, int64, error) {
 	return r.ChangeNode(ctx, id, func(_ View, w *Writes, n *model.Node) (*model.Node, error) {
@@ -99,7 +99,7 @@ func (r *Registry) setSchedulable(
 }
 
 // RemoveNode removes a node from the registry. Its instances become LOST, and its uid can never register again.
-func (r *Registry) RemoveNode(ctx context.Context, id string) (*model.Node, int64, error) {
+func (r *Area) RemoveNode(ctx context.Context, id string) (*model.Node, int64, error) {
 	return r.ChangeNode(ctx, id, func(v View, w *Writes, n *model.Node) (*model.Node, error) {
 		return r.heartbeats.TakeNodeOut(v, w, n, model.Removed, "removed by "+model.PrincipalOf(ctx).Name), nil
 	})
@@ -112,7 +112,7 @@ func (r *Registry) RemoveNode(ctx context.Context, id string) (*model.Node, int6
 // id is the node's uid, or its id if no other node that is not forgotten has the same. The returned node is nil if the
 // machine joined but has no record as a node, so that only its keys were revoked. CONFLICT: the node still sends
 // heartbeats, or the server has not run long enough to know.
-func (r *Registry) ForgetNode(ctx context.Context, id string) (*model.Node, int64, error) {
+func (r *Area) ForgetNode(ctx context.Context, id string) (*model.Node, int64, error) {
 	if err := model.CheckID("id", id); err != nil {
 		return nil, 0, err
 	}
@@ -157,7 +157,7 @@ func (r *Registry) ForgetNode(ctx context.Context, id string) (*model.Node, int6
 
 // forgetAwaited revokes the keys of machines that joined but are not in the registry. It reports whether there were
 // any.
-func (r *Registry) forgetAwaited(v View, w *Writes, id, reason string) bool {
+func (r *Area) forgetAwaited(v View, w *Writes, id, reason string) bool {
 	any := false
 	for k := range r.access.AwaitedNodeKeys(v, id) {
 		if v.Scope.All() || slices.ContainsFunc(k.Scope.Nodes, func(n string) bool {
@@ -171,7 +171,7 @@ func (r *Registry) forgetAwaited(v View, w *Writes, id, reason string) bool {
 }
 
 // forgettable returns the node to forget.
-func (r *Registry) forgettable(v View, id string) (*model.Node, error) {
+func (r *Area) forgettable(v View, id string) (*model.Node, error) {
 	var found *model.Node
 	for n := range v.Nodes() {
 		if n.Forgotten || string(n.UID) != id && string(n.ID) != id || !v.Scope.SeesNode(n) {
@@ -203,7 +203,7 @@ func (r *Registry) forgettable(v View, id string) (*model.Node, error) {
 }
 
 // ChangeNode runs a mutation of one live node in the caller's scope.
-func (r *Registry) ChangeNode(
+func (r *Area) ChangeNode(
 	ctx context.Context, id string, change func(View, *Writes, *model.Node) (*model.Node, error),
 ) (*model.Node, int64, error) {
 	if err := model.CheckID("id", id); err != nil {

@@ -9,7 +9,7 @@ import (
 // PendingBecause returns why each node refuses a waiting instance now, in order of the nodes' ids and limited to
 // `first` nodes in the caller's scope. It returns nil when the instance does not wait, and an empty list just before it
 // is placed.
-func (r *Registry) PendingBecause(scope state.Scope, i *model.Instance, first *int) ([]*model.Refusal, error) {
+func (r *Area) PendingBecause(scope state.Scope, i *model.Instance, first *int) ([]*model.Refusal, error) {
 	limit, err := model.PageInput{First: first}.Limit()
 	if err != nil || i.Status != model.Pending {
 		return nil, err

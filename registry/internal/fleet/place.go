@@ -66,7 +66,7 @@ func NeedOf(v View, i *model.Instance, services ...*model.Service) scheduler.Ask
 }
 
 // ChooseNode returns the best node for an instance, or why no node fits.
-func (r *Registry) ChooseNode(v View, need scheduler.Ask) scheduler.Verdict {
+func (r *Area) ChooseNode(v View, need scheduler.Ask) scheduler.Verdict {
 	if n := scheduler.Choose(need, EmptiestNodes(v, need.Pinned), r.Opts.Scheduler); n != nil {
 		return scheduler.Verdict{Node: n}
 	}
@@ -96,12 +96,12 @@ func candidate(n *model.Node, u *state.Allocation) scheduler.Candidate {
 
 // PlaceInstance assigns a node, an address and the first machine name to i, which must be a copy. If no node fits, it
 // leaves i as it is and returns the reasons.
-func (r *Registry) PlaceInstance(v View, i *model.Instance, services ...*model.Service) scheduler.Verdict {
+func (r *Area) PlaceInstance(v View, i *model.Instance, services ...*model.Service) scheduler.Verdict {
 	return r.ApplyVerdict(v, i, r.ChooseNode(v, NeedOf(v, i, services...)))
 }
 
 // ApplyVerdict does the same as place for a verdict of the scheduler.
-func (r *Registry) ApplyVerdict(v View, i *model.Instance, verdict scheduler.Verdict) scheduler.Verdict {
+func (r *Area) ApplyVerdict(v View, i *model.Instance, verdict scheduler.Verdict) scheduler.Verdict {
 	if verdict.Node == nil {
 		return verdict
 	}
@@ -141,7 +141,7 @@ func NoCapacityError(i *model.Instance, v scheduler.Verdict) *model.Error {
 
 // PlacePending places the waiting instances that fit now, in order of their ids, each in its own mutation. Capacity
 // only shrinks in this loop, so equal requirements that did not fit once are not tried again.
-func (r *Registry) PlacePending(b *state.Batch) {
+func (r *Area) PlacePending(b *state.Batch) {
 	waiting := slices.Collect(b.View.InstancesIn(model.Pending))
 	full := map[string]bool{}
 	for _, i := range waiting {

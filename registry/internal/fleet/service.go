@@ -15,7 +15,7 @@ import (
 // DeployService creates a service in an existing instance, or in a new instance that it launches. It returns after the
 // commit; the node deploys the service afterwards. A repeated requestId returns the service that it created, in its
 // present state.
-func (r *Registry) DeployService(ctx context.Context, in model.DeployServiceInput) (*model.Service, int64, error) {
+func (r *Area) DeployService(ctx context.Context, in model.DeployServiceInput) (*model.Service, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
@@ -50,7 +50,7 @@ func (r *Registry) DeployService(ctx context.Context, in model.DeployServiceInpu
 }
 
 // deployWithInstance creates a service and the instance for it.
-func (r *Registry) deployWithInstance(v View, w *Writes, in *model.DeployServiceInput) (*model.Service, error) {
+func (r *Area) deployWithInstance(v View, w *Writes, in *model.DeployServiceInput) (*model.Service, error) {
 	launch := in.Launch()
 	if err := launch.Validate(); err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func (r *Registry) deployWithInstance(v View, w *Writes, in *model.DeployService
 
 // RegisterService adds a process that already runs in an instance as a service. It is checked, exposed and published
 // like a deployed service, but never started or stopped.
-func (r *Registry) RegisterService(ctx context.Context, in model.RegisterServiceInput) (*model.Service, int64, error) {
+func (r *Area) RegisterService(ctx context.Context, in model.RegisterServiceInput) (*model.Service, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
@@ -102,7 +102,7 @@ func (r *Registry) RegisterService(ctx context.Context, in model.RegisterService
 }
 
 // createService creates a service, at most once per requestId.
-func (r *Registry) createService(
+func (r *Area) createService(
 	ctx context.Context, requestID string, input any, create func(View, *Writes) (*model.Service, error),
 ) (*model.Service, int64, error) {
 	request := r.NewRequest(model.PrincipalOf(ctx), requestID, input)
@@ -133,7 +133,7 @@ func (r *Registry) createService(
 }
 
 // NewService returns a service for an input, without an instance.
-func (r *Registry) NewService(v View, in *model.DeployServiceInput) *model.Service {
+func (r *Area) NewService(v View, in *model.DeployServiceInput) *model.Service {
 	s := &model.Service{
 		ID: model.ServiceIDOf(v.Meta().Sequences[model.ServiceSequence] + 1), Name: in.Name,
 		DeployURL: in.DeployURL, SHA256: strings.ToLower(in.SHA256), Command: slices.Clone(in.Command),
@@ -226,7 +226,7 @@ func hosting(v View, id model.InstanceID, s *model.Service) (*model.Instance, er
 }
 
 // put stores a new service of an instance, with its node port.
-func (r *Registry) put(v View, w *Writes, s *model.Service, i *model.Instance) error {
+func (r *Area) put(v View, w *Writes, s *model.Service, i *model.Instance) error {
 	if err := r.AttachService(v, s, i); err != nil {
 		return err
 	}
@@ -235,7 +235,7 @@ func (r *Registry) put(v View, w *Writes, s *model.Service, i *model.Instance) e
 }
 
 // AttachService gives a new service its instance and its node port.
-func (r *Registry) AttachService(v View, s *model.Service, i *model.Instance) error {
+func (r *Area) AttachService(v View, s *model.Service, i *model.Instance) error {
 	s.InstanceID = i.ID
 	if i.Status == model.Running {
 		s.Status = model.ServiceDeploying
@@ -247,7 +247,7 @@ func (r *Registry) AttachService(v View, s *model.Service, i *model.Instance) er
 }
 
 // StartService starts a service that has ended or was stopped. It changes nothing if the service runs.
-func (r *Registry) StartService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
+func (r *Area) StartService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
 	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
 		if s.Status == model.ServiceUnknown {
 			return nil, unadopted(s)
@@ -263,7 +263,7 @@ func (r *Registry) StartService(ctx context.Context, id model.ServiceID) (*model
 }
 
 // RestartService stops a service and starts it again.
-func (r *Registry) RestartService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
+func (r *Area) RestartService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
 	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
 		if s.Status == model.ServiceUnknown {
 			return nil, unadopted(s)
@@ -285,7 +285,7 @@ func announced(s *model.Service) error {
 }
 
 // beginService starts a new generation of a service. It also assigns a node port if none was free before.
-func (r *Registry) beginService(v View, w *Writes, s *model.Service, reason string) (*model.Service, error) {
+func (r *Area) beginService(v View, w *Writes, s *model.Service, reason string) (*model.Service, error) {
 	i := v.Instance(s.InstanceID)
 	if i == nil || i.Status != model.Running && i.Status != model.Provisioning && i.Status != model.Pending {
 		return nil, model.Errorf(model.Conflict,
@@ -309,7 +309,7 @@ func (r *Registry) beginService(v View, w *Writes, s *model.Service, reason stri
 }
 
 // StopService stops a service, which keeps its id, its files and its log.
-func (r *Registry) StopService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
+func (r *Area) StopService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
 	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
 		if s.Status == model.ServiceUnknown {
 			return nil, unadopted(s)
@@ -344,14 +344,14 @@ func MarkStopping(s *model.Service, reason string) {
 // RemoveService deletes a service, and the instance that was launched for it. The service is REMOVING until its node
 // confirms that nothing of it is left. If clients may have looked it up, its instance is terminated only after the
 // drain.
-func (r *Registry) RemoveService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
+func (r *Area) RemoveService(ctx context.Context, id model.ServiceID) (*model.Service, int64, error) {
 	return r.changeService(ctx, id, func(v View, w *Writes, s *model.Service) (*model.Service, error) {
 		return r.BeginRemoval(v, w, s, "removal was requested"), nil
 	})
 }
 
 // BeginRemoval begins the removal of a service, unless it has begun.
-func (r *Registry) BeginRemoval(v View, w *Writes, s *model.Service, cause string) *model.Service {
+func (r *Area) BeginRemoval(v View, w *Writes, s *model.Service, cause string) *model.Service {
 	if s.Status == model.ServiceRemoving || s.Gone() {
 		return s
 	}
@@ -390,13 +390,13 @@ func comesBack(v View, s *model.Service, i *model.Instance, cause string) string
 }
 
 // MarkRemoved sets s to REMOVED.
-func (r *Registry) MarkRemoved(s *model.Service, reason string) {
+func (r *Area) MarkRemoved(s *model.Service, reason string) {
 	s.Status, s.StatusReason, s.RemovedAt, s.DrainUntil = model.ServiceRemoved, reason, new(state.Stamp(r.Opts.Now())),
 		nil
 	s.PID, s.Health, s.HealthReason, s.CheckResults = nil, model.HealthUnknown, "", []model.CheckResult{}
 }
 
-func (r *Registry) changeService(
+func (r *Area) changeService(
 	ctx context.Context, id model.ServiceID, change func(View, *Writes, *model.Service) (*model.Service, error),
 ) (*model.Service, int64, error) {
 	if err := model.CheckID("id", string(id)); err != nil {

@@ -5,7 +5,7 @@ import (
 )
 
 // adoptServices adopts the UNKNOWN services of an instance and reports whether there were any.
-func (r *Registry) adoptServices(v View, w *Writes, i *model.Instance) (any bool, err error) {
+func (r *Area) adoptServices(v View, w *Writes, i *model.Instance) (any bool, err error) {
 	for _, s := range v.ServicesOf(i.ID) {
 		if s.Status != model.ServiceUnknown {
 			continue

@@ -18,7 +18,7 @@ func completed(specs []model.RegistrationSpec) []model.RegistrationSpec {
 }
 
 // CheckTTLs refuses entries whose time to live is longer than the feed retains messages.
-func (r *Registry) CheckTTLs(specs []model.RegistrationSpec) error {
+func (r *Area) CheckTTLs(specs []model.RegistrationSpec) error {
 	if r.Feed == nil {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // givePort assigns the requested node port to a service, or a free one when it requests any.
-func (r *Registry) givePort(v View, s *model.Service, i *model.Instance) error {
+func (r *Area) givePort(v View, s *model.Service, i *model.Instance) error {
 	if s.Publish == nil || i.NodeUID == "" {
 		return nil
 	}

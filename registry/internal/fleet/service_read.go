@@ -10,12 +10,12 @@ import (
 )
 
 // Service returns the service, or nil when there is none.
-func (r *Registry) Service(scope state.Scope, id model.ServiceID) *model.Service {
+func (r *Area) Service(scope state.Scope, id model.ServiceID) *model.Service {
 	return r.ViewOf(scope).Service(id)
 }
 
 // Services returns a page of the services in order of their number.
-func (r *Registry) Services(
+func (r *Area) Services(
 	scope state.Scope, f *model.ServiceFilter, page model.PageInput,
 ) (*model.ServiceConnection, error) {
 	limit, err := page.Limit()
@@ -75,7 +75,7 @@ func ServiceMatcher(v View, f *model.ServiceFilter) (func(*model.Service) bool, 
 }
 
 // ServicesOf returns the services of an instance that are not removed.
-func (r *Registry) ServicesOf(i *model.Instance) []*model.Service {
+func (r *Area) ServicesOf(i *model.Instance) []*model.Service {
 	return slices.DeleteFunc(append([]*model.Service{}, r.View().ServicesOf(i.ID)...), (*model.Service).Gone)
 }
 
@@ -104,12 +104,12 @@ func HealthOf(v View, s *model.Service) wellness {
 }
 
 // ServiceHealth returns the health of a service, including that of its instance and node.
-func (r *Registry) ServiceHealth(s *model.Service) model.ServiceHealth {
+func (r *Area) ServiceHealth(s *model.Service) model.ServiceHealth {
 	return HealthOf(r.View(), s).Health
 }
 
 // ServiceEvidence returns why a service is not healthy, or nil when it is.
-func (r *Registry) ServiceEvidence(s *model.Service) *model.Evidence {
+func (r *Area) ServiceEvidence(s *model.Service) *model.Evidence {
 	v := r.View()
 	w := HealthOf(v, s)
 	if w.Health == model.HealthOK {
@@ -125,6 +125,6 @@ func (r *Registry) ServiceEvidence(s *model.Service) *model.Evidence {
 }
 
 // CheckResults returns the results of a service's checks, with their last output if it is known.
-func (r *Registry) CheckResults(s *model.Service) []model.CheckResult {
+func (r *Area) CheckResults(s *model.Service) []model.CheckResult {
 	return r.CheckOutputs.onto(s)
 }

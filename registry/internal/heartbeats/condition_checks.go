@@ -13,7 +13,7 @@ import (
 // dueNodes returns a view and its live nodes whose conditions may have changed, in order of their id. These are nodes
 // with other conditions in their heartbeat, with a change of the node, its instances or its services, or with services
 // that fail repeatedly, whose conditions end by the passing of time.
-func (r *Registry) dueNodes(ctx context.Context, queue *controller.Queue[model.NodeUID]) (View, []*model.Node) {
+func (r *Area) dueNodes(ctx context.Context, queue *controller.Queue[model.NodeUID]) (View, []*model.Node) {
 	work := queue.Take(ctx, r.Hub)
 	due := work.Keys
 	v := r.View()
@@ -50,7 +50,7 @@ func (r *Registry) dueNodes(ctx context.Context, queue *controller.Queue[model.N
 
 // UncheckedNodes returns the nodes whose conditions have changed and that the next sweep would not check. Tests require
 // that there are none.
-func (r *Registry) UncheckedNodes(ctx context.Context) (missed []model.NodeID) {
+func (r *Area) UncheckedNodes(ctx context.Context) (missed []model.NodeID) {
 	v, due := r.dueNodes(ctx, r.conditionChecks.Clone())
 	for n := range v.LiveNodes() {
 		if !slices.Contains(due, n) && !slices.Equal(n.Conditions, r.nodeConditions(v, n)) {

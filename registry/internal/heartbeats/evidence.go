@@ -8,7 +8,7 @@ import (
 
 // NodeEvidence returns why a node is not healthy and what was observed of its heartbeats, or nil when it is healthy. If
 // n is an older version of the node with another status, it returns only the reason.
-func (r *Registry) NodeEvidence(n *model.Node) *model.Evidence {
+func (r *Area) NodeEvidence(n *model.Node) *model.Evidence {
 	if n.Status == model.Healthy {
 		return nil
 	}
@@ -27,7 +27,7 @@ func (r *Registry) NodeEvidence(n *model.Node) *model.Evidence {
 
 // silence returns the time since a node's last heartbeat. It uses the monotonic clock if the heartbeat came since the
 // server started, otherwise the stored wall-clock time.
-func (r *Registry) silence(n *model.Node, stored time.Time) time.Duration {
+func (r *Area) silence(n *model.Node, stored time.Time) time.Duration {
 	if at := r.Beats.LastSeen(n.UID); !at.IsZero() {
 		return time.Since(at)
 	}
@@ -36,7 +36,7 @@ func (r *Registry) silence(n *model.Node, stored time.Time) time.Duration {
 
 // InstanceEvidence returns why an instance is not healthy: how it ended, or the problem of its node. It returns nil
 // when the instance is healthy.
-func (r *Registry) InstanceEvidence(i *model.Instance) *model.Evidence {
+func (r *Area) InstanceEvidence(i *model.Instance) *model.Evidence {
 	switch i.Status {
 	case model.Failed, model.Lost, model.Unknown:
 		e := &model.Evidence{Reason: i.StatusReason, ExitCode: i.ExitCode}

@@ -99,7 +99,7 @@ func (f *flaps) forget(id model.ServiceID) {
 }
 
 // flapping adds a condition for each flapping service of a node.
-func (r *Registry) flapping(out []model.NodeCondition, v View, n *model.Node) []model.NodeCondition {
+func (r *Area) flapping(out []model.NodeCondition, v View, n *model.Node) []model.NodeCondition {
 	for _, id := range r.Flaps.ids() {
 		s := v.Service(id)
 		if s == nil || s.Gone() {

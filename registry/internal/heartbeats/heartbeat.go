@@ -10,7 +10,7 @@ import (
 
 // MarkAlive records that a node is alive. The first time after the server's start, it wakes the publish policy, because
 // the node's entries may be refreshed from now on.
-func (r *Registry) MarkAlive(uid model.NodeUID) {
+func (r *Area) MarkAlive(uid model.NodeUID) {
 	first := r.Beats.stamp(uid, time.Now())
 	r.silent.end(uid)
 	if !first {
@@ -24,7 +24,7 @@ func (r *Registry) MarkAlive(uid model.NodeUID) {
 
 // Heartbeat records that a node is alive and returns its agent's next steps. It reads only memory. UNKNOWN_NODE: the
 // agent must register again; SUPERSEDED: it must stop.
-func (r *Registry) Heartbeat(ctx context.Context, in model.HeartbeatInput) (*model.Beat, error) {
+func (r *Area) Heartbeat(ctx context.Context, in model.HeartbeatInput) (*model.Beat, error) {
 	v := r.View()
 	n, err := r.CallingNode(ctx, v, in.UID, in.Incarnation)
 	if err != nil {
@@ -68,7 +68,7 @@ func (r *Registry) Heartbeat(ctx context.Context, in model.HeartbeatInput) (*mod
 
 // LastSeen returns the time of a node's last heartbeat. If there was none since the server started, it is the stored
 // time.
-func (r *Registry) LastSeen(n *model.Node) time.Time {
+func (r *Area) LastSeen(n *model.Node) time.Time {
 	if at := r.Beats.LastSeen(n.UID); !at.IsZero() {
 		return state.Stamp(at)
 	}
@@ -77,7 +77,7 @@ func (r *Registry) LastSeen(n *model.Node) time.Time {
 
 // FlushLastSeen stores the time of each node's last heartbeat, which people see after a restart. If it fails, the next
 // flush stores them.
-func (r *Registry) FlushLastSeen(ctx context.Context) error {
+func (r *Area) FlushLastSeen(ctx context.Context) error {
 	heard, stored := map[model.NodeUID]time.Time{}, map[model.NodeUID]time.Time{}
 	for n := range r.View().LiveNodes() {
 		if at := r.Beats.unflushed(n.UID); !at.IsZero() {

@@ -46,14 +46,14 @@ func LeaseWithMargin(lease time.Duration) time.Duration { return lease + lease/2
 
 // LeaseTerm returns the lease of new replicas. It ends shortly before the replicas of a silent node are replaced, and
 // outlasts two lost heartbeats.
-func (r *Registry) LeaseTerm() time.Duration {
+func (r *Area) LeaseTerm() time.Duration {
 	o := r.Opts
 	return max((o.Liveness.UnhealthyAfter+o.ReplaceAfter)/12*11, 4*o.Liveness.Interval)
 }
 
 // HasExpiredLease reports whether a removed replica holds a lease that has expired. The removal must be committed:
 // until then, the node could still be told to run the replica.
-func (r *Registry) HasExpiredLease(s *model.Service, i *model.Instance, l *core.Laps) bool {
+func (r *Area) HasExpiredLease(s *model.Service, i *model.Instance, l *core.Laps) bool {
 	committed := r.View()
 	if i.Lease == 0 || !core.IsEnding(committed.Service(s.ID), committed.AnyInstance(i.ID)) {
 		return false

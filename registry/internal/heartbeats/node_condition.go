@@ -32,18 +32,18 @@ func reportedConditions(in *[]model.NodeConditionInput) []model.NodeCondition {
 
 // nodeConditions returns the present conditions of a node, as reported by its agent and observed by the server. Before
 // the first heartbeat, the stored ones stand in for the agent's.
-func (r *Registry) nodeConditions(v View, n *model.Node) []model.NodeCondition {
+func (r *Area) nodeConditions(v View, n *model.Node) []model.NodeCondition {
 	return r.withReported(n, r.observedConditions(v, n))
 }
 
 // reportsOther reports whether the agent's conditions differ from the stored ones. Observed conditions are left to
 // dueNodes, so that a heartbeat does not visit the node's instances.
-func (r *Registry) reportsOther(n *model.Node) bool {
+func (r *Area) reportsOther(n *model.Node) bool {
 	return !slices.Equal(slices.DeleteFunc(slices.Clone(n.Conditions), isObserved), r.withReported(n, nil))
 }
 
 // withReported returns the agent's conditions and some others, sorted, and each with the time at which it began.
-func (r *Registry) withReported(n *model.Node, observed []model.NodeCondition) []model.NodeCondition {
+func (r *Area) withReported(n *model.Node, observed []model.NodeCondition) []model.NodeCondition {
 	reported, ok := r.Beats.conditions(n.UID)
 	if !ok {
 		reported = n.Conditions
@@ -70,7 +70,7 @@ func compareConditions(a, b model.NodeCondition) int {
 }
 
 // settleConditions commits the changed conditions of nodes. The sweeper calls it.
-func (r *Registry) settleConditions(ctx context.Context) {
+func (r *Area) settleConditions(ctx context.Context) {
 	var changed []model.NodeUID
 	v, due := r.dueNodes(ctx, &r.conditionChecks)
 	for _, n := range due {

@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/registry/liveness"
 )
 
-func (r *Registry) wakeSweeper() {
+func (r *Area) wakeSweeper() {
 	select {
 	case r.sweeps <- struct{}{}:
 	default: // a sweep is already due
@@ -23,7 +23,7 @@ const shortestWait = 20 * time.Millisecond
 
 // sweepNodes checks the silence and the conditions of the nodes at each SweepInterval, whenever it is woken, and at the
 // moment at which a node becomes UNHEALTHY.
-func (r *Registry) sweepNodes(ctx context.Context) error {
+func (r *Area) sweepNodes(ctx context.Context) error {
 	ticker := time.NewTicker(r.Opts.SweepInterval)
 	defer ticker.Stop()
 	early := time.NewTicker(max(r.Opts.SweepInterval/3, time.Millisecond))
@@ -52,7 +52,7 @@ func (r *Registry) sweepNodes(ctx context.Context) error {
 
 // watchClockAndPort checks the clocks and the server's own port. It is separate from the sweeper, which may have to
 // wait for a commit, and runs so often that its own pauses do not look like a suspended process.
-func (r *Registry) watchClockAndPort(ctx context.Context) error {
+func (r *Area) watchClockAndPort(ctx context.Context) error {
 	clocks := time.NewTicker(max(min(r.Opts.SweepInterval, r.Opts.Liveness.Interval/4), time.Millisecond))
 	defer clocks.Stop()
 	port := time.NewTicker(max(r.Opts.Liveness.Interval/2, time.Millisecond))
@@ -69,7 +69,7 @@ func (r *Registry) watchClockAndPort(ctx context.Context) error {
 	}
 }
 
-func (r *Registry) probe(ctx context.Context) {
+func (r *Area) probe(ctx context.Context) {
 	if r.Opts.Probe == nil {
 		return
 	}
@@ -92,7 +92,7 @@ type survey struct {
 	next     time.Time // when the next node becomes UNHEALTHY unless it is heard; zero: there is none
 }
 
-func (r *Registry) survey(now time.Time) (*survey, bool) {
+func (r *Area) survey(now time.Time) (*survey, bool) {
 	s := &survey{now: now, view: r.View()}
 	r.mu.Lock()
 	s.believed = r.believed
@@ -116,7 +116,7 @@ func (r *Registry) survey(now time.Time) (*survey, bool) {
 }
 
 // observation returns the silence of a node and its status for the sweeper.
-func (r *Registry) observation(n *model.Node, now, believed time.Time) liveness.Observed {
+func (r *Area) observation(n *model.Node, now, believed time.Time) liveness.Observed {
 	beat := r.Beats.copyOf(n.UID)
 	last := core.Later(beat.at, believed)
 	o := liveness.Observed{
@@ -138,7 +138,7 @@ func (r *Registry) observation(n *model.Node, now, believed time.Time) liveness.
 }
 
 // sweepOnce returns survey.next.
-func (r *Registry) sweepOnce(ctx context.Context) time.Time {
+func (r *Area) sweepOnce(ctx context.Context) time.Time {
 	now := time.Now()
 	r.pulse.Look(now)
 	postponed := r.postpone(now)
@@ -170,7 +170,7 @@ func (r *Registry) sweepOnce(ctx context.Context) time.Time {
 }
 
 // logTransitions logs the transitions of a sweep.
-func (r *Registry) logTransitions(conditions []*model.Condition, nodes []*model.Node) {
+func (r *Area) logTransitions(conditions []*model.Condition, nodes []*model.Node) {
 	for _, c := range conditions {
 		r.Logger.Warn("condition turned", "condition", c.Name, "to", c.Status, "reason", c.Reason)
 	}
@@ -183,7 +183,7 @@ func (r *Registry) logTransitions(conditions []*model.Condition, nodes []*model.
 }
 
 // postpone restarts the count of silence if heartbeats could not arrive until now. It returns the reason.
-func (r *Registry) postpone(now time.Time) string {
+func (r *Area) postpone(now time.Time) string {
 	why := r.pulse.Take()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -195,7 +195,7 @@ func (r *Registry) postpone(now time.Time) string {
 	return why
 }
 
-func (r *Registry) postponementTurn(s *survey, why string) []*model.Condition {
+func (r *Area) postponementTurn(s *survey, why string) []*model.Condition {
 	held := s.view.Holds(model.ExpiryPostponed)
 	switch {
 	case why != "" && !held:
@@ -211,7 +211,7 @@ func (r *Registry) postponementTurn(s *survey, why string) []*model.Condition {
 }
 
 // brakeTurn returns the brake's condition if it begins or ends in this sweep.
-func (r *Registry) brakeTurn(s *survey) []*model.Condition {
+func (r *Area) brakeTurn(s *survey) []*model.Condition {
 	held := s.view.Holds(model.Brake)
 	since := r.brakingSince(held, s.now)
 	switch {
@@ -252,7 +252,7 @@ func brakeAfter(v View, turns []*model.Condition) bool {
 }
 
 // brakingSince returns since when this server has seen the brake hold.
-func (r *Registry) brakingSince(held bool, now time.Time) time.Time {
+func (r *Area) brakingSince(held bool, now time.Time) time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
@@ -265,7 +265,7 @@ func (r *Registry) brakingSince(held bool, now time.Time) time.Time {
 }
 
 // freshen restarts the prune clock of the nodes that are silent when the brake ends.
-func (r *Registry) freshen(s *survey, uncounted bool) {
+func (r *Area) freshen(s *survey, uncounted bool) {
 	for _, n := range s.silent {
 		r.Beats.freshen(n.UID, s.now, uncounted)
 	}
@@ -273,7 +273,7 @@ func (r *Registry) freshen(s *survey, uncounted bool) {
 
 // applyTransitions commits the transitions of a sweep. It evaluates each node again, because a heartbeat may have
 // arrived.
-func (r *Registry) applyTransitions(
+func (r *Area) applyTransitions(
 	conditions []*model.Condition, nodes []*model.Node, believed time.Time,
 ) state.Mutation {
 	return func(v View, w *Writes) error {
@@ -300,7 +300,7 @@ func (r *Registry) applyTransitions(
 
 // ReleaseBrake ends the brake. Nodes that are still silent are pruned only after another PruneAfter, and the brake
 // ignores them until their next heartbeat. CONFLICT: the brake does not hold.
-func (r *Registry) ReleaseBrake(ctx context.Context, reason string) (*model.Condition, int64, error) {
+func (r *Area) ReleaseBrake(ctx context.Context, reason string) (*model.Condition, int64, error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -329,14 +329,14 @@ func (r *Registry) ReleaseBrake(ctx context.Context, reason string) (*model.Cond
 }
 
 // ListeningSince returns since when agents can reach the server, and whether they can.
-func (r *Registry) ListeningSince() (time.Time, bool) {
+func (r *Area) ListeningSince() (time.Time, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.listening, !r.listening.IsZero()
 }
 
 // Listening records that agents can reach the server from now on. Silence and the start-up grace count from this time.
-func (r *Registry) Listening() {
+func (r *Area) Listening() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.listening.IsZero() {

@@ -17,7 +17,7 @@ func isObserved(c model.NodeCondition) bool {
 }
 
 // observedConditions returns the problems of a node that the server detects without its agent.
-func (r *Registry) observedConditions(v View, n *model.Node) (out []model.NodeCondition) {
+func (r *Area) observedConditions(v View, n *model.Node) (out []model.NodeCondition) {
 	if n.Status == model.Unhealthy {
 		out = notEnding(out, v, n)
 	}

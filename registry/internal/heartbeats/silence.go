@@ -46,7 +46,7 @@ func (s *savedSilence) end(uid model.NodeUID) {
 }
 
 // endSilences deletes nodes with a new heartbeat from the store.
-func (r *Registry) endSilences(ctx context.Context) error {
+func (r *Area) endSilences(ctx context.Context) error {
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
@@ -59,7 +59,7 @@ func (r *Registry) endSilences(ctx context.Context) error {
 	return nil
 }
 
-func (r *Registry) endSilencesOnce() error {
+func (r *Area) endSilencesOnce() error {
 	r.silent.writing.Lock()
 	defer r.silent.writing.Unlock()
 	r.silent.mu.Lock()
@@ -84,7 +84,7 @@ const firstRetry = 500 * time.Millisecond
 
 // heardAfter returns how long a server must run after an absence until every agent that failed to reach it meanwhile
 // has tried again: the longest pause that agents can have come to in that time.
-func (r *Registry) heardAfter(absence time.Duration) time.Duration {
+func (r *Area) heardAfter(absence time.Duration) time.Duration {
 	enough, pause := surelyHeard*r.Opts.Liveness.Interval, firstRetry
 	for failing := pause / 2; failing < absence && pause < enough; failing += pause / 2 {
 		pause *= 2
@@ -94,7 +94,7 @@ func (r *Registry) heardAfter(absence time.Duration) time.Duration {
 
 // UntilHeard returns how much longer this server must run until it has received a heartbeat from every live node, in
 // whole seconds.
-func (r *Registry) UntilHeard() time.Duration {
+func (r *Area) UntilHeard() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	enough := surelyHeard * r.Opts.Liveness.Interval
@@ -105,7 +105,7 @@ func (r *Registry) UntilHeard() time.Duration {
 }
 
 // WhySilent returns the status reason for a HEALTHY node that is being forgotten.
-func (r *Registry) WhySilent(uid model.NodeUID) string {
+func (r *Area) WhySilent(uid model.NodeUID) string {
 	if r.Beats.LastSeen(uid).IsZero() {
 		return "it has sent no heartbeat since the server started"
 	}
@@ -115,7 +115,7 @@ func (r *Registry) WhySilent(uid model.NodeUID) string {
 // loadSilence continues the silence that the previous server process observed, if it was saved less than half an
 // interval ago. Otherwise nodes may have sent heartbeats that no server recorded, and each gets the whole start-up
 // grace.
-func (r *Registry) loadSilence() {
+func (r *Area) loadSilence() {
 	store, ok := r.Store.(SilenceKeeper)
 	if !ok {
 		return
@@ -135,7 +135,7 @@ func (r *Registry) loadSilence() {
 
 // saveEarly saves the silence of nodes between two sweeps while the server is young, because runs that a crash ends
 // after seconds would otherwise lose much of it. It returns false when the server is no longer young.
-func (r *Registry) saveEarly() bool {
+func (r *Area) saveEarly() bool {
 	s := &survey{now: time.Now(), view: r.View()}
 	r.pulse.Look(s.now)
 	r.mu.Lock()
@@ -152,7 +152,7 @@ func (r *Registry) saveEarly() bool {
 }
 
 // saveSilence stores how long nodes have been silent while a server was listening. The sweeper calls it.
-func (r *Registry) saveSilence(s *survey) {
+func (r *Area) saveSilence(s *survey) {
 	store, ok := r.Store.(SilenceKeeper)
 	if !ok {
 		return
@@ -169,7 +169,7 @@ func (r *Registry) saveSilence(s *survey) {
 }
 
 // observeSilence returns how long nodes have been silent, and whether the store must be updated.
-func (r *Registry) observeSilence(s *survey) (silent map[model.NodeUID]time.Duration, changed bool) {
+func (r *Area) observeSilence(s *survey) (silent map[model.NodeUID]time.Duration, changed bool) {
 	r.silent.mu.Lock()
 	defer r.silent.mu.Unlock()
 	silent = map[model.NodeUID]time.Duration{}

@@ -8,7 +8,7 @@ import (
 
 // TakeNodeOut sets a node's status and returns the updated node. When the node leaves the registry, its instances
 // become LOST, and those being removed become TERMINATED.
-func (r *Registry) TakeNodeOut(
+func (r *Area) TakeNodeOut(
 	v View, w *Writes, n *model.Node, s model.NodeStatus, reason string,
 ) (after *model.Node) {
 	after = n.Clone()
@@ -35,7 +35,7 @@ func (r *Registry) TakeNodeOut(
 }
 
 // MarkTerminated sets i to TERMINATED.
-func (r *Registry) MarkTerminated(i *model.Instance, reason string) {
+func (r *Area) MarkTerminated(i *model.Instance, reason string) {
 	at := state.Stamp(r.Opts.Now())
 	i.Status, i.StatusReason, i.TerminatedAt = model.Terminated, reason, &at
 	i.Reserved, i.PID, i.DrainUntil = false, nil, nil

@@ -47,7 +47,7 @@ func newUsage(in *model.UsageInput, sent *time.Time, at time.Time) *usage {
 }
 
 // UsageOf returns the usage that a node reported within UnhealthyAfter, or nil.
-func (r *Registry) UsageOf(uid model.NodeUID) *usage {
+func (r *Area) UsageOf(uid model.NodeUID) *usage {
 	one := r.Beats.of(uid)
 	if one == nil {
 		return nil
@@ -61,7 +61,7 @@ func (r *Registry) UsageOf(uid model.NodeUID) *usage {
 }
 
 // NodeUsage returns the resource usage of a node, or nil when its agent has not reported any recently.
-func (r *Registry) NodeUsage(n *model.Node) *model.Usage {
+func (r *Area) NodeUsage(n *model.Node) *model.Usage {
 	u := r.UsageOf(n.UID)
 	if u == nil || !n.Live() {
 		return nil
@@ -71,7 +71,7 @@ func (r *Registry) NodeUsage(n *model.Node) *model.Usage {
 
 // InstanceUsage returns the resource usage of an instance, or nil when it does not run or its node has not reported any
 // recently.
-func (r *Registry) InstanceUsage(i *model.Instance) *model.Usage {
+func (r *Area) InstanceUsage(i *model.Instance) *model.Usage {
 	if i.Status != model.Running && i.Status != model.Stopping {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 
 // Changes returns a page of the change log after a cursor, or from the oldest retained change. With an id or name, it
 // returns only the changes of that object.
-func (r *Registry) Changes(
+func (r *Area) Changes(
 	ctx context.Context, since *model.Cursor, objectID *string, first *int,
 ) (*model.ChangeConnection, error) {
 	limit, err := model.PageInput{First: first}.Limit()
@@ -48,7 +48,7 @@ func (r *Registry) Changes(
 const seenBlock = 500
 
 // seenChanges reads the log until it has the wanted number of changes that the caller may see, or until the log ends.
-func (r *Registry) seenChanges(ctx context.Context, objectID *string, after int64, want int) ([]*model.Change, error) {
+func (r *Area) seenChanges(ctx context.Context, objectID *string, after int64, want int) ([]*model.Change, error) {
 	v, s := r.View(), state.ScopeOf(ctx)
 	block := want
 	if !s.All() {
@@ -72,7 +72,7 @@ func (r *Registry) seenChanges(ctx context.Context, objectID *string, after int6
 	}
 }
 
-func (r *Registry) changesAfter(
+func (r *Area) changesAfter(
 	ctx context.Context, objectID *string, after int64, limit int,
 ) ([]*model.Change, error) {
 	if objectID == nil {
@@ -81,7 +81,7 @@ func (r *Registry) changesAfter(
 	return r.History.ChangesOfAfter(ctx, *objectID, after, limit)
 }
 
-func (r *Registry) changePage(changes []*model.Change, limit int, later bool) *model.ChangeConnection {
+func (r *Area) changePage(changes []*model.Change, limit int, later bool) *model.ChangeConnection {
 	info := &model.PageInfo{HasNextPage: len(changes) > limit, HasPreviousPage: later}
 	changes = changes[:min(len(changes), limit)]
 	page := &model.ChangeConnection{
@@ -100,12 +100,12 @@ func (r *Registry) changePage(changes []*model.Change, limit int, later bool) *m
 }
 
 // LastChanges returns the n newest changes of each object, newest first. It reads the log once.
-func (r *Registry) LastChanges(ctx context.Context, objectIDs []string, n int) (map[string][]*model.Change, error) {
+func (r *Area) LastChanges(ctx context.Context, objectIDs []string, n int) (map[string][]*model.Change, error) {
 	return r.History.LastChanges(ctx, objectIDs, n)
 }
 
 // WatchNodes streams the changes of the nodes that match the filter.
-func (r *Registry) WatchNodes(ctx context.Context, f *model.NodeFilter, q watch.Request) (<-chan *model.Event, error) {
+func (r *Area) WatchNodes(ctx context.Context, f *model.NodeFilter, q watch.Request) (<-chan *model.Event, error) {
 	return r.Hub.Serve(ctx, watch.Spec{
 		Match: r.ScopedMatch(state.ScopeOf(ctx), func(c *model.Change) (bool, bool) { return matchNode(c, f) }),
 		Snapshot: r.ScopedSnapshot(state.ScopeOf(ctx), func(v View) []state.Walk {
@@ -115,7 +115,7 @@ func (r *Registry) WatchNodes(ctx context.Context, f *model.NodeFilter, q watch.
 }
 
 // WatchInstances streams the changes of the instances that match the filter.
-func (r *Registry) WatchInstances(
+func (r *Area) WatchInstances(
 	ctx context.Context, f *model.InstanceFilter, q watch.Request,
 ) (<-chan *model.Event, error) {
 	if _, err := fleet.ResolveInstanceFilter(r.ViewFor(ctx), f); err != nil {
@@ -141,7 +141,7 @@ func (r *Registry) WatchInstances(
 
 // WatchServices streams the changes of the services that match the filter. Events have the health that the agent
 // reported; changes of a service's instance or node are events of those objects.
-func (r *Registry) WatchServices(
+func (r *Area) WatchServices(
 	ctx context.Context, f *model.ServiceFilter, q watch.Request,
 ) (<-chan *model.Event, error) {
 	scope := state.ScopeOf(ctx)
@@ -173,7 +173,7 @@ func (r *Registry) WatchServices(
 
 // WatchHealth streams changes of health: the status of nodes, instances and services, and the conditions of the
 // cluster. With a filter by instance, it includes the changes of the instance's node.
-func (r *Registry) WatchHealth(
+func (r *Area) WatchHealth(
 	ctx context.Context, f *model.HealthFilter, q watch.Request,
 ) (<-chan *model.Event, error) {
 	scope := state.ScopeOf(ctx)

@@ -11,7 +11,7 @@ import (
 
 // ClusterHealth returns the status of the cluster, the number of nodes and instances by status, and the conditions that
 // hold.
-func (r *Registry) ClusterHealth(scope state.Scope) *model.ClusterHealth {
+func (r *Area) ClusterHealth(scope state.Scope) *model.ClusterHealth {
 	v, r := r.ViewOf(scope), r
 	nodes, instances := map[model.NodeStatus]int{}, map[model.InstanceStatus]int{}
 	why, inNodes := degradedReasons{}, []model.NodeCondition{}
@@ -51,7 +51,7 @@ func tally[S ~string](order []S, counts map[S]int) []*model.StatusCount {
 }
 
 // conditions returns the conditions that hold: the stored ones, and those computed from the present situation.
-func (r *Registry) conditions(v View) []*model.Condition {
+func (r *Area) conditions(v View) []*model.Condition {
 	out := []*model.Condition{}
 	for c := range v.Conditions() {
 		if c.Status == model.Holds {
@@ -113,7 +113,7 @@ func (r *Registry) conditions(v View) []*model.Condition {
 	return append(out, r.flaws()...)
 }
 
-func (r *Registry) flaws() (out []*model.Condition) {
+func (r *Area) flaws() (out []*model.Condition) {
 	if r.Feed == nil {
 		return nil
 	}
@@ -132,7 +132,7 @@ func brake(v View) *model.Condition {
 }
 
 // ServerInfo returns the server's version, its settings for heartbeats, and the revisions that it can serve.
-func (r *Registry) ServerInfo() *model.ServerInfo {
+func (r *Area) ServerInfo() *model.ServerInfo {
 	m := r.View().Meta()
 	since, _ := r.heartbeats.ListeningSince()
 	return &model.ServerInfo{

@@ -17,7 +17,7 @@ const differenceEdge = "difference:"
 
 // Difference returns a page of the objects that differ between two moments, in order of their ids in the change log.
 // Without to, it compares with the present.
-func (r *Registry) Difference(
+func (r *Area) Difference(
 	ctx context.Context, from model.Moment, to *model.Moment, page model.PageInput,
 ) (*model.DifferenceConnection, error) {
 	limit, err := page.Limit()

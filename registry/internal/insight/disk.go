@@ -21,14 +21,14 @@ type diskState struct {
 }
 
 // Disk returns the newest check of the disk that stores the state, or a zero value before the first check.
-func (r *Registry) Disk() model.Disk {
+func (r *Area) Disk() model.Disk {
 	r.disk.mu.Lock()
 	defer r.disk.mu.Unlock()
 	return r.disk.disk
 }
 
 // watchDisk checks the disk of the store until ctx ends.
-func (r *Registry) watchDisk(ctx context.Context) error {
+func (r *Area) watchDisk(ctx context.Context) error {
 	store, ok := r.Store.(core.DiskChecker)
 	if !ok {
 		return nil
@@ -74,7 +74,7 @@ func (s *diskState) update(d model.Disk, now time.Time) (begun *model.Condition,
 	return s.conditionLocked(), s.problem == ""
 }
 
-func (r *Registry) logDisk(begun *model.Condition, ended bool) {
+func (r *Area) logDisk(begun *model.Condition, ended bool) {
 	d := r.Disk()
 	switch {
 	case begun != nil:

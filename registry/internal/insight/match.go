@@ -66,14 +66,14 @@ func matchService(c *model.Change, matches func(*model.Service) bool) (deliver, 
 
 // healthScope is a resolved model.HealthFilter.
 type healthScope struct {
-	registry *Registry
+	registry *Area
 	kinds    []model.ChangeKind
 	nodeID   *string
 	instance model.InstanceID
 	service  model.ServiceID
 }
 
-func (r *Registry) newHealthScope(scope state.Scope, f *model.HealthFilter) (*healthScope, error) {
+func (r *Area) newHealthScope(scope state.Scope, f *model.HealthFilter) (*healthScope, error) {
 	h := &healthScope{registry: r}
 	if f == nil {
 		return h, nil

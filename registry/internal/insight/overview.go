@@ -38,7 +38,7 @@ type surveys struct {
 
 // recentSurvey judges the objects that the caller may see. With patient, it may return a survey that lacks the changes
 // of its rest.
-func (r *Registry) recentSurvey(ctx context.Context, patient bool) *sharedSurvey {
+func (r *Area) recentSurvey(ctx context.Context, patient bool) *sharedSurvey {
 	if !state.ScopeOf(ctx).All() {
 		return r.newSurvey(ctx)
 	}
@@ -55,7 +55,7 @@ func (r *Registry) recentSurvey(ctx context.Context, patient bool) *sharedSurvey
 	return r.surveys.newest
 }
 
-func (r *Registry) newSurvey(ctx context.Context) *sharedSurvey {
+func (r *Area) newSurvey(ctx context.Context) *sharedSurvey {
 	began, e := time.Now(), r.explainer(ctx, false)
 	s := &sharedSurvey{Survey: e.Survey(r.Opts.Scheduler.Total), at: time.Now()}
 	s.cursor = model.Cursor{Epoch: e.View.Meta().Epoch, Position: e.View.Head()}
@@ -70,7 +70,7 @@ type summaryKey struct {
 
 // overviewer sends the overview to one subscriber.
 type overviewer struct {
-	r      *Registry
+	r      *Area
 	yield  func(*model.Overview) error
 	sent   map[summaryKey]*model.Summary
 	why    *model.Why
@@ -79,7 +79,7 @@ type overviewer struct {
 
 // Overview calls yield with the summaries of all objects, and then with the changed ones, until ctx ends or yield
 // fails. It also passes every change after a cursor, or from now on. For a past state it returns after the first list.
-func (r *Registry) Overview(ctx context.Context, after *model.Cursor, yield func(*model.Overview) error) error {
+func (r *Area) Overview(ctx context.Context, after *model.Cursor, yield func(*model.Overview) error) error {
 	o := &overviewer{r: r, yield: yield}
 	s := r.recentSurvey(ctx, false)
 	first := &model.Overview{Reset: true}

@@ -27,7 +27,7 @@ type Archive interface {
 	) ([]*model.AuditEntry, error)
 }
 
-func (r *Registry) archive() (Archive, error) {
+func (r *Area) archive() (Archive, error) {
 	if a, ok := r.History.(Archive); ok {
 		return a, nil
 	}
@@ -80,17 +80,17 @@ func (p *pasts) Expire() {
 type PastState struct {
 	Core    *core.Core // reads that state, and its clock stands at that moment
 	past    *past
-	present *Registry
+	present *Area
 }
 
 // ShowPast prepares an area that was created with p.Core.
-func (r *Registry) ShowPast(p *PastState) {
+func (r *Area) ShowPast(p *PastState) {
 	r.past = p.past
 	r.present = p.present
 }
 
 // LoadPast reads the state at a moment from the change log. COMPACTED: the log no longer has that moment.
-func (r *Registry) LoadPast(ctx context.Context, m model.Moment) (*PastState, error) {
+func (r *Area) LoadPast(ctx context.Context, m model.Moment) (*PastState, error) {
 	p, err := r.pastAt(ctx, "", m)
 	if err != nil {
 		return nil, err
@@ -112,7 +112,7 @@ func earlier(a, b time.Time) time.Time {
 }
 
 // pastAt loads the state at a moment. field names the moment in errors.
-func (r *Registry) pastAt(ctx context.Context, field string, m model.Moment) (*past, error) {
+func (r *Area) pastAt(ctx context.Context, field string, m model.Moment) (*past, error) {
 	archive, err := r.archive()
 	if err != nil {
 		return nil, err
@@ -153,7 +153,7 @@ func (r *Registry) pastAt(ctx context.Context, field string, m model.Moment) (*p
 }
 
 // rebuild makes a state from the newest changes of its objects.
-func (r *Registry) rebuild(cursor model.Cursor, changes []*model.Change) (*past, error) {
+func (r *Area) rebuild(cursor model.Cursor, changes []*model.Change) (*past, error) {
 	p := &past{cursor: cursor, newest: make(map[string]*model.Change, len(changes))}
 	s := &model.State{ClusterUID: r.View().Meta().ClusterUID, Epoch: cursor.Epoch, Head: cursor.Position}
 	for _, c := range changes {
@@ -165,16 +165,16 @@ func (r *Registry) rebuild(cursor model.Cursor, changes []*model.Change) (*past,
 }
 
 // Moment returns the position and the time of the registry's state.
-func (r *Registry) Moment() (model.Cursor, time.Time) {
+func (r *Area) Moment() (model.Cursor, time.Time) {
 	m := r.View().Meta()
 	return model.Cursor{Epoch: m.Epoch, Position: m.Head}, r.Opts.Now()
 }
 
 // IsPast reports whether the registry is a result of StateAt.
-func (r *Registry) IsPast() bool { return r.past != nil }
+func (r *Area) IsPast() bool { return r.past != nil }
 
 // ChangesOf returns the n newest changes of an object up to a revision, newest first.
-func (r *Registry) ChangesOf(ctx context.Context, objectID string, until int64, n int) ([]*model.Change, error) {
+func (r *Area) ChangesOf(ctx context.Context, objectID string, until int64, n int) ([]*model.Change, error) {
 	archive, err := r.archive()
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ func parsePlace(after *string) (place, error) {
 }
 
 // Timeline returns a page of changes and audit entries together, newest first. Only an ADMIN gets audit entries.
-func (r *Registry) Timeline(
+func (r *Area) Timeline(
 	ctx context.Context, filter *model.TimelineFilter, page model.PageInput,
 ) (*model.TimelineConnection, error) {
 	var f model.TimelineFilter
@@ -63,7 +63,7 @@ func (r *Registry) Timeline(
 }
 
 // timelineParts reads up to want changes and as many audit entries.
-func (r *Registry) timelineParts(
+func (r *Area) timelineParts(
 	ctx context.Context, f model.TimelineFilter, at place, want int,
 ) (changes []*model.Change, audit []*model.AuditEntry, err error) {
 	archive, err := r.archive()
@@ -90,7 +90,7 @@ func (r *Registry) timelineParts(
 }
 
 // resolveObject replaces the name in a filter by the id in the change log. It returns the names in the audit.
-func (r *Registry) resolveObject(ctx context.Context, f *model.TimelineFilter) (targets []string, err error) {
+func (r *Area) resolveObject(ctx context.Context, f *model.TimelineFilter) (targets []string, err error) {
 	given, v := *f.ObjectID, r.ViewFor(ctx)
 	if err := model.CheckID("filter.objectId", given); err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func (r *Registry) resolveObject(ctx context.Context, f *model.TimelineFilter) (
 }
 
 // seenBefore reads the log backwards until it has the wanted number of changes that the caller may see.
-func (r *Registry) seenBefore(
+func (r *Area) seenBefore(
 	ctx context.Context, archive Archive, f model.TimelineFilter, before int64, want int,
 ) (seen []*model.Change, err error) {
 	v, scope, block := r.View(), state.ScopeOf(ctx), want

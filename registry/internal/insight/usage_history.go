@@ -19,14 +19,14 @@ type usageHistories struct {
 }
 
 // sampleUsage adds what the agents last reported to the histories, at each step until ctx ends.
-func (r *Registry) sampleUsage(ctx context.Context) error {
+func (r *Area) sampleUsage(ctx context.Context) error {
 	for delay.Sleep(ctx, time.Until(time.Now().Truncate(series.Step).Add(series.Step*11/10))) {
 		r.sample()
 	}
 	return nil
 }
 
-func (r *Registry) sample() {
+func (r *Area) sample() {
 	v, now, samples := r.View(), r.Opts.Now(), map[string]model.Usage{}
 	for n := range v.LiveNodes() {
 		u := r.heartbeats.UsageOf(n.UID)
@@ -76,13 +76,13 @@ func hasUsage(v View, id string) bool {
 
 // UsageHistory returns the usage of a node, an instance or an app in the span before now. For a service it returns
 // that of its instance. NOT_FOUND: there is no such object.
-func (r *Registry) UsageHistory(ctx context.Context, given string, span time.Duration) (*model.UsageHistory, error) {
+func (r *Area) UsageHistory(ctx context.Context, given string, span time.Duration) (*model.UsageHistory, error) {
 	h, _, err := r.usageHistory(ctx, given, span)
 	return h, err
 }
 
 // FollowUsage calls yield with the result of UsageHistory now and after each sample.
-func (r *Registry) FollowUsage(
+func (r *Area) FollowUsage(
 	ctx context.Context, given string, span time.Duration, yield func(*model.UsageHistory) error,
 ) error {
 	for {
@@ -101,7 +101,7 @@ func (r *Registry) FollowUsage(
 	}
 }
 
-func (r *Registry) usageHistory(
+func (r *Area) usageHistory(
 	ctx context.Context, given string, span time.Duration,
 ) (*model.UsageHistory, <-chan struct{}, error) {
 	if span <= 0 || span > series.Longest {

@@ -15,13 +15,13 @@ import (
 
 // facts implements explain.Facts.
 type facts struct {
-	*Registry
+	*Area
 	ctx       context.Context
 	v         View
 	lookUpTag bool
 }
 
-func (r *Registry) explainer(ctx context.Context, lookUpTag bool) explain.Explainer {
+func (r *Area) explainer(ctx context.Context, lookUpTag bool) explain.Explainer {
 	v := r.ViewFor(ctx)
 	e := explain.Explainer{View: v, Facts: facts{r, ctx, v, lookUpTag}, Now: r.Opts.Now()}
 	if r.past != nil {
@@ -97,31 +97,31 @@ func (f facts) ChangedAt(id string, revision int64) time.Time {
 }
 
 // WhyNode explains the state of a node.
-func (r *Registry) WhyNode(ctx context.Context, n *model.Node) *model.Why {
+func (r *Area) WhyNode(ctx context.Context, n *model.Node) *model.Why {
 	return r.explainer(ctx, false).Node(n)
 }
 
 // WhyInstance explains the state of an instance.
-func (r *Registry) WhyInstance(ctx context.Context, i *model.Instance) *model.Why {
+func (r *Area) WhyInstance(ctx context.Context, i *model.Instance) *model.Why {
 	return r.explainer(ctx, false).Instance(i)
 }
 
 // WhyService explains the state of a service.
-func (r *Registry) WhyService(ctx context.Context, s *model.Service) *model.Why {
+func (r *Area) WhyService(ctx context.Context, s *model.Service) *model.Why {
 	return r.explainer(ctx, false).Service(s)
 }
 
 // WhyApp explains the state of an app.
-func (r *Registry) WhyApp(ctx context.Context, a *model.App) *model.Why {
+func (r *Area) WhyApp(ctx context.Context, a *model.App) *model.Why {
 	return r.explainer(ctx, false).App(a)
 }
 
 // WhyCluster lists the problems of the cluster.
-func (r *Registry) WhyCluster(ctx context.Context) *model.Why { return r.recentSurvey(ctx, false).Why }
+func (r *Area) WhyCluster(ctx context.Context) *model.Why { return r.recentSurvey(ctx, false).Why }
 
 // Why explains the node, instance, service or app with an id or name, or returns nil when there is none. With
 // lookUpTag, it asks the registry of the object's image whether its tag has moved. CONFLICT: the name is ambiguous.
-func (r *Registry) Why(ctx context.Context, given string, lookUpTag bool) (*model.Why, error) {
+func (r *Area) Why(ctx context.Context, given string, lookUpTag bool) (*model.Why, error) {
 	if err := model.CheckID("id", given); err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ const AddressesPerNode = 253
 
 // AssignSubnet returns the /24 of a node that registers. A node that returns keeps its own, unless another node has it
 // now. A new node that already runs instances gets the /24 of their addresses, if no other node has it.
-func (r *Registry) AssignSubnet(v View, before *model.Node, in *model.RegisterNodeInput) (string, error) {
+func (r *Area) AssignSubnet(v View, before *model.Node, in *model.RegisterNodeInput) (string, error) {
 	if before != nil && !r.leavesNetwork(v, before, in) {
 		others := state.Where(v.NodesInSubnet(before.Subnet), (*model.Node).Live)
 		if before.Live() || core.Count(others) == 0 {
@@ -38,7 +38,7 @@ func (r *Registry) AssignSubnet(v View, before *model.Node, in *model.RegisterNo
 
 // leavesNetwork reports whether a node gives up its /24: the cluster has another instance network now, and nothing runs
 // or starts in the old one.
-func (r *Registry) leavesNetwork(v View, n *model.Node, in *model.RegisterNodeInput) bool {
+func (r *Area) leavesNetwork(v View, n *model.Node, in *model.RegisterNodeInput) bool {
 	subnet, err := netip.ParsePrefix(n.Subnet)
 	if err != nil || r.Opts.InstanceNetwork.Contains(subnet.Addr()) {
 		return false
@@ -68,7 +68,7 @@ func reserved(v View, subnet string, in *model.RegisterNodeInput) bool {
 }
 
 // freeSubnet returns the first unused /24 of the instance network. Pruned and removed nodes keep theirs.
-func (r *Registry) freeSubnet(v View) (string, error) {
+func (r *Area) freeSubnet(v View) (string, error) {
 	if subnet, ok := v.FreeSubnet(r.Opts.InstanceNetwork); ok {
 		return subnet.String(), nil
 	}
@@ -81,7 +81,7 @@ func (r *Registry) freeSubnet(v View) (string, error) {
 
 // FreeAddress returns the first free address of a node's /24, or "" when there is none. The address of a terminated
 // instance becomes free after AddressRest. Addresses in others are taken, too.
-func (r *Registry) FreeAddress(v View, n *model.Node, others map[string]bool) string {
+func (r *Area) FreeAddress(v View, n *model.Node, others map[string]bool) string {
 	subnet, err := netip.ParsePrefix(n.Subnet)
 	if err != nil {
 		return ""
@@ -107,7 +107,7 @@ func (r *Registry) FreeAddress(v View, n *model.Node, others map[string]bool) st
 
 // RenewAddress gives an instance an address of its node's present network, if its address belongs to another network.
 // An instance that the node brought along needs this before its next generation starts.
-func (r *Registry) RenewAddress(v View, i *model.Instance) error {
+func (r *Area) RenewAddress(v View, i *model.Instance) error {
 	n := v.NodeByUID(i.NodeUID)
 	if n == nil || !IsOutside(n, i) {
 		return nil

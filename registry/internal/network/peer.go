@@ -9,13 +9,13 @@ import (
 )
 
 // PeersTag returns a tag that changes whenever a node's list of peers does.
-func (r *Registry) PeersTag(v View) string {
+func (r *Area) PeersTag(v View) string {
 	return hex.EncodeToString(binary.BigEndian.AppendUint64(nil, v.Meta().Peers+r.networkDigest))
 }
 
 // Peers returns the other nodes and the networks of their instances. UNKNOWN_NODE: the agent must register again;
 // SUPERSEDED: it must stop.
-func (r *Registry) Peers(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Peers, error) {
+func (r *Area) Peers(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Peers, error) {
 	v := r.View()
 	own, err := r.CallingNode(ctx, v, uid, incarnation)
 	if err != nil {
@@ -37,7 +37,7 @@ func (r *Registry) Peers(ctx context.Context, uid model.NodeUID, incarnation int
 
 // PeerChanges returns how the peers of a node have changed since an earlier tag, or all peers when the server does not
 // know that tag. UNKNOWN_NODE: register again; SUPERSEDED: stop.
-func (r *Registry) PeerChanges(
+func (r *Area) PeerChanges(
 	ctx context.Context, uid model.NodeUID, incarnation int64, since string,
 ) (*model.PeerChanges, error) {
 	own, err := r.CallingNode(ctx, r.View(), uid, incarnation)

@@ -15,7 +15,7 @@ const restoredHolds = time.Hour
 
 // checkHistory begins a new epoch when a report proves that the database was restored from a backup. Reports can do
 // this only once per start of the server, which limits the harm of a stolen node key.
-func (r *Registry) checkHistory(ctx context.Context, n *model.Node, in *model.ReportInstancesInput) error {
+func (r *Area) checkHistory(ctx context.Context, n *model.Node, in *model.ReportInstancesInput) error {
 	if r.Commits.Began.Load() {
 		return nil
 	}
@@ -47,7 +47,7 @@ func labelsOf(in *model.ReportInstancesInput) []state.Label {
 
 // evidence returns why a report proves that changes were lost since the present epoch began, and where the lost history
 // departed. It returns "" when the report proves nothing.
-func (r *Registry) evidence(
+func (r *Area) evidence(
 	m *state.Meta, uid model.NodeUID, in *model.ReportInstancesInput, labels []state.Label,
 ) (why string, fork *model.ServerStart) {
 	for _, label := range labels {
@@ -67,7 +67,7 @@ func (r *Registry) evidence(
 // SettleRestore completes a new epoch before the server answers in it. It cancels orders to delete volumes, because a
 // newer volume may have the same name, and drains, because an operator may have cancelled them since. It sets the
 // condition RESTORED.
-func (r *Registry) SettleRestore(ctx context.Context) error {
+func (r *Area) SettleRestore(ctx context.Context) error {
 	v := r.View()
 	m := v.Meta()
 	if len(m.Lineage.Former) == 0 || toldOfRestore(v) {
@@ -108,7 +108,7 @@ func toldOfRestore(v View) bool {
 }
 
 // restoreIsOver reports whether the condition RESTORED can end.
-func (r *Registry) restoreIsOver(v View, now time.Time) bool {
+func (r *Area) restoreIsOver(v View, now time.Time) bool {
 	c := v.Condition(model.Restored)
 	if c == nil || c.Status != model.Holds || now.Sub(c.Since) < restoredHolds {
 		return false
@@ -130,7 +130,7 @@ func (r *Registry) restoreIsOver(v View, now time.Time) bool {
 }
 
 // ClearRestored ends the condition RESTORED when nothing is left to decide.
-func (r *Registry) ClearRestored(v View, w *Writes, now time.Time) {
+func (r *Area) ClearRestored(v View, w *Writes, now time.Time) {
 	if r.restoreIsOver(v, now) {
 		w.Condition(&model.Condition{
 			Name:   model.Restored,

@@ -11,7 +11,7 @@ import (
 
 // Assignments returns everything that a node should run. UNKNOWN_NODE: the agent must register again; SUPERSEDED: it
 // must stop.
-func (r *Registry) Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
+func (r *Area) Assignments(ctx context.Context, uid model.NodeUID, incarnation int64) (*model.Assignments, error) {
 	v := r.View()
 	n, err := r.CallingNode(ctx, v, uid, incarnation)
 	if err != nil {

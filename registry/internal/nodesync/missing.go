@@ -6,7 +6,7 @@ import (
 )
 
 // miss updates an instance that is absent from its node's report, although the node must have it.
-func (r *Registry) miss(v View, w *Writes, i *model.Instance) {
+func (r *Area) miss(v View, w *Writes, i *model.Instance) {
 	next := i.Clone()
 	switch i.Status {
 	case model.Terminating:

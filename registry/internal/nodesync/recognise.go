@@ -19,7 +19,7 @@ const (
 
 // recognised returns the instance of a reported machine. Its id alone is not sufficient after a restore from a backup,
 // because the lost history may have issued the same id for another instance.
-func (r *Registry) recognised(
+func (r *Area) recognised(
 	v View, n *model.Node, here map[string]*model.Instance, m *model.InstanceReportInput,
 ) (*model.Instance, recognition) {
 	number, named := m.ID.Number()
@@ -48,7 +48,7 @@ func (r *Registry) recognised(
 // issued returns the highest number of a sequence that a machine on this node can have received from the present
 // history. A node gets no assignments before its first report to this server process, so until then it has no id that
 // was issued after the server's start.
-func (r *Registry) issued(v View, n *model.Node, fork *model.ServerStart, sequence string) int64 {
+func (r *Area) issued(v View, n *model.Node, fork *model.ServerStart, sequence string) int64 {
 	highest := v.Meta().Sequences[sequence]
 	if fork != nil && fork.Sequences != nil {
 		highest = min(highest, fork.Sequences[sequence])
@@ -61,7 +61,7 @@ func (r *Registry) issued(v View, n *model.Node, fork *model.ServerStart, sequen
 
 // applied returns a function that reports whether the node's agent has applied the assignments of a revision of the
 // present history.
-func (r *Registry) applied(v View, n *model.Node, in *model.ReportInstancesInput) func(revision int64) bool {
+func (r *Area) applied(v View, n *model.Node, in *model.ReportInstancesInput) func(revision int64) bool {
 	l := v.Meta().Lineage
 	fork := l.Fork(state.ParseLabel(in.Epoch), v.Head().Revision)
 	if in.Epoch == "" && len(l.Former) > 0 && r.heartbeats.Beats.OwesReport(n.UID) {
@@ -77,7 +77,7 @@ func (r *Registry) applied(v View, n *model.Node, in *model.ReportInstancesInput
 
 // caughtUp updates an instance that the lost history started again after the backup to the generation that its node
 // has.
-func (r *Registry) caughtUp(v View, w *Writes, i *model.Instance, m *model.InstanceReportInput) *model.Instance {
+func (r *Area) caughtUp(v View, w *Writes, i *model.Instance, m *model.InstanceReportInput) *model.Instance {
 	fork := v.Meta().Lineage.Fork(state.ParseLabel(m.Epoch), v.Head().Revision)
 	if fork == nil || m.Generation <= i.Generation || i.Status == model.Terminating || i.Status == model.Unknown {
 		return i
@@ -94,7 +94,7 @@ func (r *Registry) caughtUp(v View, w *Writes, i *model.Instance, m *model.Insta
 
 // makeRoom gives instances that are not on their node yet another machine name or address if a found machine has
 // theirs. It marks them as reported, because they cannot be in the report yet.
-func (r *Registry) makeRoom(
+func (r *Area) makeRoom(
 	v View, w *Writes, n *model.Node, found []*model.Instance, reported map[model.InstanceID]bool,
 ) {
 	disks, addresses := map[string]bool{}, map[string]bool{}

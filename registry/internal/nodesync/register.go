@@ -26,7 +26,7 @@ type Registered struct {
 // RegisterNode registers a new or returning node with its inventory in one commit. ALREADY_EXISTS: another machine has
 // the name; SUPERSEDED: a newer start of the agent is registered; DUPLICATE_IDENTITY: another live agent has the same
 // identity; FORBIDDEN: an operator removed the node.
-func (r *Registry) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*Registered, error) {
+func (r *Area) RegisterNode(ctx context.Context, in model.RegisterNodeInput) (*Registered, error) {
 	if err := in.Validate(); err != nil {
 		return nil, err
 	}
@@ -157,7 +157,7 @@ func removed(ctx context.Context, n *model.Node) error {
 		n.ID, n.UID, then)
 }
 
-func (r *Registry) registered(
+func (r *Area) registered(
 	v View, before *model.Node, in *model.RegisterNodeInput, fresh model.NodeUID,
 ) (*model.Node, string, error) {
 	subnet, err := r.network.AssignSubnet(v, before, in)
@@ -215,7 +215,7 @@ func sameNode(a, b *model.Node) bool {
 
 // checkIdentity detects two agents with copies of the same state directory. When a known node registers from a new
 // address while its old one still sends heartbeats, it asks the agent at the old address for its identity.
-func (r *Registry) checkIdentity(ctx context.Context, in *model.RegisterNodeInput) error {
+func (r *Area) checkIdentity(ctx context.Context, in *model.RegisterNodeInput) error {
 	if in.UID == nil {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 
 // ReportInstances applies the inventory of a node. Impossible parts are counted and ignored; they do not affect the
 // rest. It returns the machines of terminated instances, which the agent must remove.
-func (r *Registry) ReportInstances(ctx context.Context, in model.ReportInstancesInput) ([]string, int64, error) {
+func (r *Area) ReportInstances(ctx context.Context, in model.ReportInstancesInput) ([]string, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}
@@ -74,7 +74,7 @@ func reportedNode(v View, w *Writes, n *model.Node, in *model.ReportInstancesInp
 // applyReport updates a node's instances from a report. It matches a machine by its disk, which all generations of an
 // instance share, or else by the instance's id. restarted: the agent has just started. If it lacks an instance that
 // ran, its state directory is an older copy, and it must not launch the instance with an empty disk.
-func (r *Registry) applyReport(
+func (r *Area) applyReport(
 	v View, w *Writes, n *model.Node, in *model.ReportInstancesInput, restarted bool,
 ) (remove []string) {
 	remove = []string{}
@@ -130,7 +130,7 @@ func writtenOff(i *model.Instance) bool {
 	return i != nil && i.Status == model.Terminated && i.Desired != model.WantTerminated
 }
 
-func (r *Registry) ignore(n *model.Node, m *model.InstanceReportInput, why string) {
+func (r *Area) ignore(n *model.Node, m *model.InstanceReportInput, why string) {
 	r.Ignored.Add(1)
 	r.Logger.Warn("part of a report was ignored", "node", n.ID, "instance", m.ID,
 		"generation", m.Generation, "status", m.Status, "reason", why)
@@ -138,7 +138,7 @@ func (r *Registry) ignore(n *model.Node, m *model.InstanceReportInput, why strin
 
 // foundOn returns an UNKNOWN instance with a new id for a machine that this registry did not launch. It is kept until
 // an operator decides about it.
-func (r *Registry) foundOn(n *model.Node, m *model.InstanceReportInput, id model.InstanceID) *model.Instance {
+func (r *Area) foundOn(n *model.Node, m *model.InstanceReportInput, id model.InstanceID) *model.Instance {
 	return &model.Instance{
 		ID: id, Name: reportedName(m), NodeUID: n.UID, Machine: m.Machine,
 		Type: model.TypeFor(m.CPULimit, m.MemLimitMB), CPULimit: m.CPULimit, MemLimitMB: m.MemLimitMB,
@@ -154,7 +154,7 @@ func (r *Registry) foundOn(n *model.Node, m *model.InstanceReportInput, id model
 }
 
 // observe updates an instance from the report about its present generation.
-func (r *Registry) observe(w *Writes, n *model.Node, i *model.Instance, m *model.InstanceReportInput) {
+func (r *Area) observe(w *Writes, n *model.Node, i *model.Instance, m *model.InstanceReportInput) {
 	s := reportedStatus(i, m)
 	switch {
 	case m.Generation < i.Generation || i.Status == model.Terminating || i.Status == model.Unknown:

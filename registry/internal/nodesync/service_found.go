@@ -12,7 +12,7 @@ import (
 
 // finder stores the services that a node reports although this registry did not deploy them.
 type finder struct {
-	r    *Registry
+	r    *Area
 	v    View
 	w    *Writes
 	node *model.Node
@@ -21,7 +21,7 @@ type finder struct {
 	present map[model.ServiceID]*model.Service
 }
 
-func (r *Registry) newFinder(v View, w *Writes, n *model.Node) *finder {
+func (r *Area) newFinder(v View, w *Writes, n *model.Node) *finder {
 	f := &finder{
 		r:       r,
 		v:       v,
@@ -183,7 +183,7 @@ func (f *finder) missRemoved(i *model.Instance, m *model.InstanceReportInput, in
 }
 
 // foundService returns an UNKNOWN service with the data that its node reports.
-func (r *Registry) foundService(
+func (r *Area) foundService(
 	v View, i *model.Instance, m *model.ServiceReportInput, record *serviceRecord,
 ) *model.Service {
 	if record == nil {

@@ -40,7 +40,7 @@ func recordOf(v View, s *model.Service) string {
 }
 
 // parseRecord parses a record from an agent. It returns nil when there is none or when it is invalid.
-func (r *Registry) parseRecord(text string, in model.InstanceID) *serviceRecord {
+func (r *Area) parseRecord(text string, in model.InstanceID) *serviceRecord {
 	var record serviceRecord
 	if text == "" || json.Unmarshal([]byte(text), &record) != nil {
 		return nil

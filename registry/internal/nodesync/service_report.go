@@ -43,7 +43,7 @@ func servicesIn(in *model.ReportInstancesInput) map[model.ServiceID]bool {
 
 // endServices completes the removal of services that are gone from the node. It reports whether that begins the
 // termination of the instance.
-func (r *Registry) endServices(v View, w *Writes, i *model.Instance, gone func(*model.Service) bool) (ends bool) {
+func (r *Area) endServices(v View, w *Writes, i *model.Instance, gone func(*model.Service) bool) (ends bool) {
 	for _, s := range v.ServicesOf(i.ID) {
 		if s.Status != model.ServiceRemoving || !gone(s) {
 			continue
@@ -60,7 +60,7 @@ func (r *Registry) endServices(v View, w *Writes, i *model.Instance, gone func(*
 }
 
 // observeService updates a service from the report about its present generation.
-func (r *Registry) observeService(w *Writes, i *model.Instance, s *model.Service, m *model.ServiceReportInput) {
+func (r *Area) observeService(w *Writes, i *model.Instance, s *model.Service, m *model.ServiceReportInput) {
 	if m.Generation != s.Generation || !observable(m.Status) {
 		return // the agent has not applied the desired state yet, or has not noticed that the instance runs
 	}
@@ -167,7 +167,7 @@ func sameService(a, b *model.Service) bool {
 
 // reportable returns the service if the caller may report its TTL checks, otherwise nil. For a REGISTRAR, the key's
 // scope must contain the service.
-func (r *Registry) reportable(ctx context.Context, idOrName string) (*model.Service, error) {
+func (r *Area) reportable(ctx context.Context, idOrName string) (*model.Service, error) {
 	p := model.PrincipalOf(ctx)
 	if p.Role != model.Registrar {
 		return r.FindService(state.ScopeOf(ctx), idOrName)
@@ -181,7 +181,7 @@ func (r *Registry) reportable(ctx context.Context, idOrName string) (*model.Serv
 
 // ReportCheck forwards the result of a service's own TTL check to its agent. UNAVAILABLE: the agent is not connected;
 // retry.
-func (r *Registry) ReportCheck(ctx context.Context, in model.ReportCheckInput) (*model.Service, error) {
+func (r *Area) ReportCheck(ctx context.Context, in model.ReportCheckInput) (*model.Service, error) {
 	if err := in.Validate(); err != nil {
 		return nil, err
 	}

@@ -234,7 +234,7 @@ func mustNotStart(v View, n *model.Node, i *model.Instance) bool {
 }
 
 // Assign adds the volumes of a node to its assignments, and holds back instances whose volume is missing.
-func (r *Registry) Assign(v View, n *model.Node, a *model.Assignments) {
+func (r *Area) Assign(v View, n *model.Node, a *model.Assignments) {
 	for _, wanted := range a.Instances {
 		if wanted.Desired == model.WantRunning && len(wanted.Volumes) > 0 &&
 			mustNotStart(v, n, v.AnyInstance(wanted.ID)) {

@@ -130,7 +130,7 @@ func MissingConditions(v View, n *model.Node) (out []model.NodeCondition) {
 // AcceptVolume makes the directory that is in the place of a volume the volume. Apps that wait for it start.
 // CONFLICT: the volume is not REPLACED, a job or a running instance uses it, or the directory is empty and Empty
 // is not set.
-func (r *Registry) AcceptVolume(ctx context.Context, in model.AcceptVolumeInput) (*model.Volume, int64, error) {
+func (r *Area) AcceptVolume(ctx context.Context, in model.AcceptVolumeInput) (*model.Volume, int64, error) {
 	if err := core.RequireWholeCluster(ctx); err != nil {
 		return nil, 0, err
 	}

@@ -84,7 +84,7 @@ func OwnerOf(v View, name string) string {
 }
 
 // VolumeOwner returns the path of the app that owns a volume, or "". A key that is limited to some nodes sees none.
-func (r *Registry) VolumeOwner(scope state.Scope, o *model.Volume) string {
+func (r *Area) VolumeOwner(scope state.Scope, o *model.Volume) string {
 	if v := r.ViewOf(scope); v.Scope.All() {
 		return OwnerOf(v, o.Name)
 	}
@@ -93,7 +93,7 @@ func (r *Registry) VolumeOwner(scope state.Scope, o *model.Volume) string {
 
 // VolumeApps returns the paths of the apps that use a volume, including stopped ones. A key that is limited to some
 // nodes sees none.
-func (r *Registry) VolumeApps(scope state.Scope, o *model.Volume) []string {
+func (r *Area) VolumeApps(scope state.Scope, o *model.Volume) []string {
 	if v := r.ViewOf(scope); v.Scope.All() {
 		return appPaths(appMountsOf(v, o.Name, ""))
 	}
@@ -101,7 +101,7 @@ func (r *Registry) VolumeApps(scope state.Scope, o *model.Volume) []string {
 }
 
 // LastVolumeBackup returns the newest backup of a volume, or nil.
-func (r *Registry) LastVolumeBackup(scope state.Scope, o *model.Volume) *model.VolumeBackup {
+func (r *Area) LastVolumeBackup(scope state.Scope, o *model.Volume) *model.VolumeBackup {
 	if record := r.VolumeRecord(scope, o.Name); record != nil && len(record.Backups) > 0 {
 		return &record.Backups[0]
 	}

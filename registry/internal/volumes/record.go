@@ -16,7 +16,7 @@ import (
 const recordEdge = "record:"
 
 // VolumeRecord returns the record of a volume, or nil. A key that is limited to some nodes sees none.
-func (r *Registry) VolumeRecord(scope state.Scope, name string) *model.VolumeRecord {
+func (r *Area) VolumeRecord(scope state.Scope, name string) *model.VolumeRecord {
 	if v := r.ViewOf(scope); v.Scope.All() {
 		return v.VolumeRecord(name)
 	}
@@ -24,7 +24,7 @@ func (r *Registry) VolumeRecord(scope state.Scope, name string) *model.VolumeRec
 }
 
 // VolumeRecords returns a page of the records in order of their name.
-func (r *Registry) VolumeRecords(scope state.Scope, page model.PageInput) (*model.VolumeRecordConnection, error) {
+func (r *Area) VolumeRecords(scope state.Scope, page model.PageInput) (*model.VolumeRecordConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func (r *Registry) VolumeRecords(scope state.Scope, page model.PageInput) (*mode
 }
 
 // VolumeRecordsOf returns the records of an app's volumes.
-func (r *Registry) VolumeRecordsOf(a *model.App) []*model.VolumeRecord {
+func (r *Area) VolumeRecordsOf(a *model.App) []*model.VolumeRecord {
 	v, records := r.View(), []*model.VolumeRecord{}
 	for _, set := range SetsOf(v, a) {
 		for _, name := range set.BackedUp {

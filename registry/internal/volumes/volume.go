@@ -14,7 +14,7 @@ import (
 )
 
 // VolumesOn returns the volumes of a node in order of their name.
-func (r *Registry) VolumesOn(n *model.Node) []*model.Volume {
+func (r *Area) VolumesOn(n *model.Node) []*model.Volume {
 	return slices.Collect(volumesOf(r.View(), n))
 }
 
@@ -40,7 +40,7 @@ func volumeOn(v View, n *model.Node, name string) *model.Volume {
 
 // Volumes returns a page of the volumes in order of their name. With the id or uid of a node, it returns only the
 // volumes of that node.
-func (r *Registry) Volumes(scope state.Scope, nodeID *string, page model.PageInput) (*model.VolumeConnection, error) {
+func (r *Area) Volumes(scope state.Scope, nodeID *string, page model.PageInput) (*model.VolumeConnection, error) {
 	limit, err := page.Limit()
 	if err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func NodesWithVolumes(v View) iter.Seq[*model.Node] {
 }
 
 // VolumeUsers returns the instances that use a volume, including stopped ones, in order of their number.
-func (r *Registry) VolumeUsers(o *model.Volume) []*model.Instance {
+func (r *Area) VolumeUsers(o *model.Volume) []*model.Instance {
 	return slices.AppendSeq([]*model.Instance{}, UsersOf(r.View(), o.NodeUID, o.Name))
 }
 
@@ -102,7 +102,7 @@ func IsMounted(i *model.Instance, name string) bool {
 // RemoveVolume orders a node to delete a volume. The volume is Removing until the node confirms, and new instances
 // cannot use it. A missing volume is only forgotten. CONFLICT: an instance or an app uses it, or several nodes have a
 // volume of that name and NodeID is empty.
-func (r *Registry) RemoveVolume(ctx context.Context, in model.RemoveVolumeInput) (*model.Volume, int64, error) {
+func (r *Area) RemoveVolume(ctx context.Context, in model.RemoveVolumeInput) (*model.Volume, int64, error) {
 	if err := in.Validate(); err != nil {
 		return nil, 0, err
 	}

@@ -228,7 +228,7 @@ func (c *Review) warnOfTmp() {
 
 // InstanceWarnings warns of each volume of an app to which an instance outside of apps can write. A key that is limited
 // to some nodes gets none.
-func (r *Registry) InstanceWarnings(scope state.Scope, i *model.Instance) (warnings []model.Warning) {
+func (r *Area) InstanceWarnings(scope state.Scope, i *model.Instance) (warnings []model.Warning) {
 	v := r.ViewOf(scope)
 	if !v.Scope.All() || i.Status == model.Terminated || core.ReplicaIn(v, i) != nil {
 		return nil

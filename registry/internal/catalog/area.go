@@ -13,8 +13,8 @@ type (
 	Writes = state.Writes
 )
 
-// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
-type Registry struct {
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
 	*core.Core
 
 	Pulls pulls
@@ -22,8 +22,8 @@ type Registry struct {
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core) *Registry {
-	r := &Registry{Core: c}
+func New(c *core.Core) *Area {
+	r := &Area{Core: c}
 	r.Pulls.queue = make(chan func(context.Context), maxPulls)
 	r.Pulls.jobs = map[string]*pull{}
 	r.tags.latest = map[string]*tagLookup{}

@@ -14,8 +14,8 @@ type (
 	Writes = state.Writes
 )
 
-// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
-type Registry struct {
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
 	*core.Core
 
 	Requests agentRequests
@@ -24,13 +24,13 @@ type Registry struct {
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core) *Registry {
-	r := &Registry{Core: c}
+func New(c *core.Core) *Area {
+	r := &Area{Core: c}
 	r.nudges = make(chan state.Nudge, 1024)
 	return r
 }
 
 // Run sends nudges until ctx ends.
-func (r *Registry) Run(ctx context.Context) error {
+func (r *Area) Run(ctx context.Context) error {
 	return core.RunAll(ctx, slices.Repeat([]func(context.Context) error{r.sendNudges}, nudgers)...)
 }

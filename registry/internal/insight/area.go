@@ -18,14 +18,14 @@ type (
 	View = state.View
 )
 
-// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
-type Registry struct {
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
 	*core.Core
-	volumes    *volumes.Registry
-	heartbeats *heartbeats.Registry
-	catalog    *catalog.Registry
-	fleet      *fleet.Registry
-	discovery  *discovery.Registry
+	volumes    *volumes.Area
+	heartbeats *heartbeats.Area
+	catalog    *catalog.Area
+	fleet      *fleet.Area
+	discovery  *discovery.Area
 
 	disk      diskState
 	surveys   surveys
@@ -34,21 +34,21 @@ type Registry struct {
 
 	// Only ShowPast sets these.
 	past    *past
-	present *Registry
+	present *Area
 }
 
 // Areas are the other areas that this one calls.
 type Areas struct {
-	Volumes    *volumes.Registry
-	Heartbeats *heartbeats.Registry
-	Catalog    *catalog.Registry
-	Fleet      *fleet.Registry
-	Discovery  *discovery.Registry
+	Volumes    *volumes.Area
+	Heartbeats *heartbeats.Area
+	Catalog    *catalog.Area
+	Fleet      *fleet.Area
+	Discovery  *discovery.Area
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core, uses Areas) *Registry {
-	r := &Registry{
+func New(c *core.Core, uses Areas) *Area {
+	r := &Area{
 		Core:       c,
 		volumes:    uses.Volumes,
 		heartbeats: uses.Heartbeats,
@@ -63,6 +63,6 @@ func New(c *core.Core, uses Areas) *Registry {
 }
 
 // Run watches the server's disk and samples resource usage until ctx ends.
-func (r *Registry) Run(ctx context.Context) error {
+func (r *Area) Run(ctx context.Context) error {
 	return core.RunAll(ctx, r.watchDisk, r.sampleUsage)
 }

@@ -10,8 +10,8 @@ type (
 	View = state.View
 )
 
-// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
-type Registry struct {
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
 	*core.Core
 
 	networkDigest uint64 // of Opts.InstanceNetwork
@@ -19,8 +19,8 @@ type Registry struct {
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core) *Registry {
-	r := &Registry{Core: c}
+func New(c *core.Core) *Area {
+	r := &Area{Core: c}
 	r.networkDigest = state.PeerDigest(c.Opts.InstanceNetwork.String())
 	return r
 }

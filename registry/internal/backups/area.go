@@ -16,12 +16,12 @@ type (
 	Writes = state.Writes
 )
 
-// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
-type Registry struct {
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
 	*core.Core
-	heartbeats *heartbeats.Registry
-	fleet      *fleet.Registry
-	apps       *apps.Registry
+	heartbeats *heartbeats.Area
+	fleet      *fleet.Area
+	apps       *apps.Area
 
 	volumeKey   volumeKeyCache
 	withVolumes controller.Queue[model.AppID]
@@ -29,6 +29,6 @@ type Registry struct {
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core, h *heartbeats.Registry, f *fleet.Registry, a *apps.Registry) *Registry {
-	return &Registry{Core: c, heartbeats: h, fleet: f, apps: a}
+func New(c *core.Core, h *heartbeats.Area, f *fleet.Area, a *apps.Area) *Area {
+	return &Area{Core: c, heartbeats: h, fleet: f, apps: a}
 }

@@ -19,14 +19,14 @@ type (
 	Writes = state.Writes
 )
 
-// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
-type Registry struct {
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
 	*core.Core
-	network    *network.Registry
-	volumes    *volumes.Registry
-	heartbeats *heartbeats.Registry
-	agentcalls *agentcalls.Registry
-	fleet      *fleet.Registry
+	network    *network.Area
+	volumes    *volumes.Area
+	heartbeats *heartbeats.Area
+	agentcalls *agentcalls.Area
+	fleet      *fleet.Area
 
 	participants []Participant
 	start        *model.ServerStart // the start of this server; nil: the store does not record starts
@@ -35,16 +35,16 @@ type Registry struct {
 
 // Areas are the other areas that this one calls.
 type Areas struct {
-	Network    *network.Registry
-	Volumes    *volumes.Registry
-	Heartbeats *heartbeats.Registry
-	AgentCalls *agentcalls.Registry
-	Fleet      *fleet.Registry
+	Network    *network.Area
+	Volumes    *volumes.Area
+	Heartbeats *heartbeats.Area
+	AgentCalls *agentcalls.Area
+	Fleet      *fleet.Area
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core, uses Areas, participants ...Participant) *Registry {
-	r := &Registry{
+func New(c *core.Core, uses Areas, participants ...Participant) *Area {
+	r := &Area{
 		Core:       c,
 		network:    uses.Network,
 		volumes:    uses.Volumes,
@@ -57,4 +57,4 @@ func New(c *core.Core, uses Areas, participants ...Participant) *Registry {
 }
 
 // LoadStart reads the record of this server's start, against which reports reveal a restored database.
-func (r *Registry) LoadStart() { r.start = r.View().Meta().Lineage.Newest() }
+func (r *Area) LoadStart() { r.start = r.View().Meta().Lineage.Newest() }

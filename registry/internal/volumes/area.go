@@ -13,14 +13,14 @@ type (
 	Writes = state.Writes
 )
 
-// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
-type Registry struct {
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
 	*core.Core
 
 	directories sync.Map // model.NodeUID to the []model.VolumeDirectory of its newest report
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core) *Registry {
-	return &Registry{Core: c}
+func New(c *core.Core) *Area {
+	return &Area{Core: c}
 }

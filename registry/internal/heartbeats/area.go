@@ -19,10 +19,10 @@ type (
 	Writes = state.Writes
 )
 
-// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
-type Registry struct {
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
 	*core.Core
-	network *network.Registry
+	network *network.Area
 
 	Beats  beats
 	Flaps  flaps
@@ -44,8 +44,8 @@ type Registry struct {
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core, n *network.Registry) *Registry {
-	r := &Registry{Core: c, network: n}
+func New(c *core.Core, n *network.Area) *Area {
+	r := &Area{Core: c, network: n}
 	r.FirstHeard = make(chan struct{}, 1)
 	r.Leases.Opened = time.Now()
 	r.sweeps = make(chan struct{}, 1)
@@ -55,7 +55,7 @@ func New(c *core.Core, n *network.Registry) *Registry {
 }
 
 // LoadNodes expects a report from each stored node, and continues the silence that the previous server has observed.
-func (r *Registry) LoadNodes() {
+func (r *Area) LoadNodes() {
 	for n := range r.View().Nodes() {
 		r.Beats.make(n.UID).owes = true
 	}
@@ -63,18 +63,18 @@ func (r *Registry) LoadNodes() {
 }
 
 // ForgetNode deletes what has been heard from a node.
-func (r *Registry) ForgetNode(uid model.NodeUID) {
+func (r *Area) ForgetNode(uid model.NodeUID) {
 	r.Beats.Forget(uid)
 	r.Leases.Forget(uid)
 }
 
 // Run watches the silence of nodes until ctx ends.
-func (r *Registry) Run(ctx context.Context) error {
+func (r *Area) Run(ctx context.Context) error {
 	return core.RunAll(ctx, r.sweepNodes, r.watchClockAndPort, r.endSilences)
 }
 
 // Flush stores which nodes were alive and when. It is called after the last commit, which may be a sign of life.
-func (r *Registry) Flush(ctx context.Context) error {
+func (r *Area) Flush(ctx context.Context) error {
 	if err := r.endSilencesOnce(); err != nil {
 		r.Logger.Debug("after a restart within seconds the server would consider live nodes silent", "err", err)
 	}

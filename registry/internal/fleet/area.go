@@ -15,28 +15,28 @@ type (
 	Writes = state.Writes
 )
 
-// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
-type Registry struct {
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
 	*core.Core
-	network    *network.Registry
-	heartbeats *heartbeats.Registry
-	access     *access.Registry
-	catalog    *catalog.Registry
+	network    *network.Area
+	heartbeats *heartbeats.Area
+	access     *access.Area
+	catalog    *catalog.Area
 
 	CheckOutputs checkOutputs
 }
 
 // Areas are the other areas that this one calls.
 type Areas struct {
-	Network    *network.Registry
-	Heartbeats *heartbeats.Registry
-	Access     *access.Registry
-	Catalog    *catalog.Registry
+	Network    *network.Area
+	Heartbeats *heartbeats.Area
+	Access     *access.Area
+	Catalog    *catalog.Area
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core, uses Areas) *Registry {
-	return &Registry{
+func New(c *core.Core, uses Areas) *Area {
+	return &Area{
 		Core:       c,
 		network:    uses.Network,
 		heartbeats: uses.Heartbeats,

@@ -13,11 +13,11 @@ type (
 	Writes = state.Writes
 )
 
-// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
-type Registry struct {
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
 	*core.Core
-	heartbeats *heartbeats.Registry
-	fleet      *fleet.Registry
+	heartbeats *heartbeats.Area
+	fleet      *fleet.Area
 
 	FeedState feedState
 	policy    *publishPolicy   // used only by Run
@@ -25,8 +25,8 @@ type Registry struct {
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core, h *heartbeats.Registry, f *fleet.Registry) *Registry {
-	r := &Registry{Core: c, heartbeats: h, fleet: f}
+func New(c *core.Core, h *heartbeats.Area, f *fleet.Area) *Area {
+	r := &Area{Core: c, heartbeats: h, fleet: f}
 	r.FeedState.asOf = c.Opts.Now()
 	r.policy = newPublishPolicy()
 	return r

@@ -12,15 +12,15 @@ type (
 	Writes = state.Writes
 )
 
-// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
-type Registry struct {
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
 	*core.Core
-	heartbeats *heartbeats.Registry
+	heartbeats *heartbeats.Area
 
 	signIns signIns
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core, h *heartbeats.Registry) *Registry {
-	return &Registry{Core: c, heartbeats: h}
+func New(c *core.Core, h *heartbeats.Area) *Area {
+	return &Area{Core: c, heartbeats: h}
 }

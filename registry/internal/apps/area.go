@@ -17,13 +17,13 @@ type (
 	Writes = state.Writes
 )
 
-// Registry is this area of the registry, with its state in memory. Its methods are safe for concurrent use.
-type Registry struct {
+// Area is this part of the registry, with its state in memory. Its methods are safe for concurrent use.
+type Area struct {
 	*core.Core
-	heartbeats *heartbeats.Registry
-	catalog    *catalog.Registry
-	agentcalls *agentcalls.Registry
-	fleet      *fleet.Registry
+	heartbeats *heartbeats.Area
+	catalog    *catalog.Area
+	agentcalls *agentcalls.Area
+	fleet      *fleet.Area
 
 	Stopwatches core.Stopwatches
 	unsettled   controller.Queue[model.AppID] // apps that are not as they should be
@@ -31,15 +31,15 @@ type Registry struct {
 
 // Areas are the other areas that this one calls.
 type Areas struct {
-	Heartbeats *heartbeats.Registry
-	Catalog    *catalog.Registry
-	AgentCalls *agentcalls.Registry
-	Fleet      *fleet.Registry
+	Heartbeats *heartbeats.Area
+	Catalog    *catalog.Area
+	AgentCalls *agentcalls.Area
+	Fleet      *fleet.Area
 }
 
 // New returns the area. It starts nothing.
-func New(c *core.Core, uses Areas) *Registry {
-	return &Registry{
+func New(c *core.Core, uses Areas) *Area {
+	return &Area{
 		Core:       c,
 		heartbeats: uses.Heartbeats,
 		catalog:    uses.Catalog,

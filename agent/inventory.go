@@ -190,8 +190,8 @@ func (a *Agent) inventory(ctx context.Context) (*model.ReportInstancesInput, err
 	return r, a.inventoryVolumes(ctx, r, machines)
 }
 
-// maxOutputs is the maximum length of all console output in a report, in bytes of JSON. A registry accepts requests of
-// up to 1 MiB.
+// maxOutputs is the maximum length of all console output in a report, in bytes of JSON. Released servers accept
+// requests of up to 1 MiB.
 const maxOutputs = 512 << 10
 
 // fit shortens the outputs of ended machines to equal shares if they exceed maxOutputs.

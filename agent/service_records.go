@@ -71,6 +71,10 @@ func (a *Agent) storeRecords(desired *model.Assignments) {
 		return
 	}
 	text, err := json.Marshal(records)
+	if len(text) > maxRecords {
+		a.o.Logger.Warn("the settings of this node's services do not fit into one report; "+
+			"a server that is restored from an older backup cannot restart some of them", "node", a.o.ID)
+	}
 	if err == nil {
 		err = renameio.WriteFile(filepath.Join(a.o.StateDir, recordsName), text, 0o600)
 	}
@@ -79,8 +83,8 @@ func (a *Agent) storeRecords(desired *model.Assignments) {
 	}
 }
 
-// maxRecords limits the records in one report, in bytes of JSON.
-const maxRecords = 192 << 10
+// maxRecords limits the records in one report, together with the output of ended machines, in bytes of JSON.
+const maxRecords = maxOutputs + 192<<10
 
 // withRecords adds the records to the reported services. Before the agent has assignments, it also reports services
 // that it knows only from records, as PENDING. This says nothing about their processes.
@@ -89,6 +93,9 @@ func (a *Agent) withRecords(reports []model.InstanceReportInput) {
 	records, started := a.state.records, a.state.told == nil
 	a.mu.Unlock()
 	total := 0
+	for k := range reports {
+		total += encoded(reports[k].Output)
+	}
 	for k := range reports {
 		m := &reports[k]
 		for _, id := range slices.Sorted(maps.Keys(records)) {

@@ -103,8 +103,8 @@ func (in *DeployAppInput) Validate() error {
 			return InvalidField("reset", "%.80q is not a setting; use %s", name, strings.Join(AppSettingNames(), ", "))
 		}
 	}
-	if len(in.RemoveEnv) > MaxMapEntries {
-		return InvalidField("removeEnv", "it has %d names, at most %d are allowed", len(in.RemoveEnv), MaxMapEntries)
+	if len(in.RemoveEnv) > MaxEnvEntries {
+		return InvalidField("removeEnv", "it has %d names, at most %d are allowed", len(in.RemoveEnv), MaxEnvEntries)
 	}
 	for _, name := range in.RemoveEnv {
 		if !variable.MatchString(name) {
@@ -134,7 +134,15 @@ func (in *DeployAppInput) Validate() error {
 	)
 }
 
-// checkAppName accepts names that are valid in the discovery feed, and that cannot be taken for ids.
+// FeedName returns the name of an app or a project in the discovery feed, where names begin with a letter.
+func FeedName(name string) string {
+	if name != "" && name[0] >= '0' && name[0] <= '9' {
+		return "x-" + name
+	}
+	return name
+}
+
+// checkAppName accepts names that cannot be taken for ids. A dot separates project and app in the names of volumes.
 func checkAppName(field, name string) error {
 	if err := CheckName(field, name); err != nil {
 		return err
@@ -142,9 +150,9 @@ func checkAppName(field, name string) error {
 	kind, digits, _ := strings.Cut(name, "-")
 	_, noNumber := strconv.Atoi(cmp.Or(digits, "0"))
 	switch {
-	case len(name) > MaxAppNameBytes || !registrationName.MatchString(name):
-		return InvalidField(field, "%q is not valid; start with a letter, and use at most %d letters, digits, "+
-			"hyphens and underscores", name, MaxAppNameBytes)
+	case len(name) > MaxAppNameBytes || strings.Contains(name, "."):
+		return InvalidField(field, "%q is not valid; use at most %d letters, digits, hyphens and underscores",
+			name, MaxAppNameBytes)
 	case field == "name" && noNumber == nil && (kind == "i" || kind == "svc" || kind == "app" && digits != ""):
 		return InvalidField(field, "%q or the names of its replicas would look like ids; choose another name", name)
 	}
@@ -185,9 +193,13 @@ func (s RolloutSettings) For(r *Release) Rollout {
 	return out
 }
 
-// ownWaits returns the parts of StableFor and StopGrace that the default deadline does not allow for.
+// ownWaits returns the whole minutes that a release itself asks for: to start, to be stable and to stop.
 func (r *Release) ownWaits() time.Duration {
-	return (r.Spec.StableFor + r.Spec.Runtime.StopGraceOr(0)).Truncate(time.Minute)
+	var start time.Duration
+	for _, c := range r.Spec.Checks {
+		start = max(start, c.InitialDelay+c.StartPeriod)
+	}
+	return (start + r.Spec.StableFor + r.Spec.Runtime.StopGraceOr(0)).Truncate(time.Minute)
 }
 
 // Check refuses settings with which a release cannot be rolled out.

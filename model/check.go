@@ -48,7 +48,7 @@ const (
 	DefaultCheckInterval = 10 * time.Second
 	DefaultCheckTimeout  = 5 * time.Second
 	MaxCheckTries        = 10
-	MaxCheckThreshold    = 100
+	MaxCheckThreshold    = 1000
 	MaxCheckPath         = 2048
 )
 

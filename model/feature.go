@@ -10,6 +10,7 @@ import (
 // that needs a feature is placed only on nodes that have it. The tags of Runtime name further features.
 const (
 	FeatureLeases         = "leases"           // stops an instance whose lease expires
+	FeatureManyMounts     = "many-mounts"      // accepts more than 16 mounts
 	FeatureOCIImages      = "oci-images"       // also capabilities, stop signals, HEALTHCHECK and exec's tools
 	FeatureRestartOnCheck = "restart-on-check" // applies RestartPolicy.OnCheck
 	FeatureServiceVolumes = "service-volumes"  // makes the user of a service the owner of its volumes
@@ -30,7 +31,7 @@ func Features() []string {
 	features := append(runtimeFeatures(),
 		architectureFeature+runtime.GOARCH,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
-		FeatureUploads, FeatureVolumeTasks,
+		FeatureUploads, FeatureVolumeTasks, FeatureManyMounts,
 	)
 	slices.Sort(features)
 	return features

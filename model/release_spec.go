@@ -15,6 +15,9 @@ import (
 func NewRelease(app *App, s AppSettings, env Map, image *Image) (*Release, error) {
 	in := s.service(app.Name)
 	in.Env = env
+	for i := range in.RegisterWhenStable { // entries name the app, not the replica
+		in.RegisterWhenStable[i].Service = cmp.Or(in.RegisterWhenStable[i].Service, FeedName(app.Name))
+	}
 	r := &Release{Settings: s, Env: env, EnvNames: append([]string{}, EnvNamesOf(env)...), BeforeDeploy: []string{}}
 	r.Exclusive, r.OnePerNode = valueOr(s.Exclusive, false), valueOr(s.OnePerNode, false)
 	if image != nil {
@@ -81,8 +84,7 @@ func (s AppSettings) service(name string) DeployServiceInput {
 	}
 }
 
-// expose gives a service with a port a check and an entry, unless the settings have their own lists. Entries name the
-// app, not the replica.
+// expose gives a service with a port a check and an entry, unless the settings have their own lists.
 func (s AppSettings) expose(in *DeployServiceInput, app *App) {
 	protocol := "tcp"
 	if in.Publish != nil && in.Publish.Protocol == UDP {
@@ -95,11 +97,13 @@ func (s AppSettings) expose(in *DeployServiceInput, app *App) {
 		protocol = "http"
 	}
 	if in.Port != 0 && s.RegisterWhenStable == nil {
-		in.RegisterWhenStable = []RegistrationSpec{{Cluster: app.Project, Protocol: protocol}}
+		in.RegisterWhenStable = []RegistrationSpec{
+			{Cluster: FeedName(app.Project), Protocol: protocol, Service: FeedName(app.Name)},
+		}
 	}
 	for i := range in.RegisterWhenStable {
 		entry := &in.RegisterWhenStable[i]
-		entry.Service, entry.Priority = cmp.Or(entry.Service, app.Name), new(valueOr(entry.Priority, DefaultPriority))
+		entry.Priority = new(valueOr(entry.Priority, DefaultPriority))
 	}
 }
 

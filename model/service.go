@@ -260,8 +260,8 @@ type ServiceAssignment struct {
 	Standby bool
 }
 
-// MaxRecordBytes is the maximum size of Record.
-const MaxRecordBytes = 16 << 10
+// MaxRecordBytes is the maximum size of Record. It has room for settings of MaxSettingsBytes.
+const MaxRecordBytes = 512 << 10
 
 // ServiceReportInput is a service as its agent observes it.
 type ServiceReportInput struct {

@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"encoding/json"
 	"net/netip"
 	"net/url"
 	"path"
@@ -12,13 +13,14 @@ import (
 
 // The limits of services.
 const (
-	MaxServices     = 64 // of an instance
-	MaxStableFor    = 24 * time.Hour
-	DefaultDrainFor = 5 * time.Second
-	MaxDrainFor     = 10 * time.Minute
-	MaxURLBytes     = 2048
-	DefaultPortFrom = 30000
-	DefaultPortTo   = 32767
+	MaxServices      = 64 // of an instance
+	MaxStableFor     = 24 * time.Hour
+	DefaultDrainFor  = 5 * time.Second
+	MaxDrainFor      = 10 * time.Minute
+	MaxURLBytes      = 2048
+	MaxSettingsBytes = 320 << 10 // of a service as JSON, without the values of variables
+	DefaultPortFrom  = 30000
+	DefaultPortTo    = 32767
 )
 
 // DeployServiceInput has the settings of a service to deploy, into an existing instance or a new one.
@@ -107,7 +109,19 @@ func (in *DeployServiceInput) validate() error {
 		checkEnv(in.Env),
 		exposure{in.Name, in.Port, in.Publish, in.Checks, in.RegisterWhenStable, in.StableFor}.validate(),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
+		in.checkTotalSize(),
 	)
+}
+
+// checkTotalSize refuses settings that would not fit into the record of the service.
+func (in DeployServiceInput) checkTotalSize() error {
+	names := EnvNamesOf(in.Env)
+	in.Env = nil
+	if text, _ := json.Marshal([]any{in, names}); len(text) > MaxSettingsBytes {
+		return Errorf(Invalid, "the settings have %d bytes without the values of variables, at most %d are allowed; "+
+			"shorten labels, commands or annotations", len(text), MaxSettingsBytes)
+	}
+	return nil
 }
 
 func (in *DeployServiceInput) validatePlace() error {

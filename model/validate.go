@@ -13,12 +13,14 @@ const (
 	MaxNameBytes      = 63
 	MaxRequestIDBytes = 128
 	MaxReasonBytes    = 1024
-	MaxMapEntries     = 64
+	MaxMapEntries     = 256
 	MaxMapKeyBytes    = 128
 	MaxMapValueBytes  = 4096
 	MaxCommandWords   = 256
 	MaxCommandBytes   = 32 << 10
-	MaxEnvBytes       = 32 << 10
+	MaxEnvEntries     = 2048
+	MaxEnvBytes       = 256 << 10
+	MaxVariableBytes  = 120 << 10 // name and value; Linux starts no program with one above 128 KiB
 	MaxImages         = 256
 	MaxReported       = 1024
 	MaxGeneration     = 1<<53 - 1 // largest integer that is exact in JSON parsers
@@ -93,8 +95,8 @@ func CheckMap(field string, m Map) error {
 var variable = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z0-9_-]+)*$`)
 
 func checkEnv(env Map) error {
-	if len(env) > MaxMapEntries {
-		return InvalidField("env", "it has %d entries, at most %d are allowed", len(env), MaxMapEntries)
+	if len(env) > MaxEnvEntries {
+		return InvalidField("env", "it has %d entries, at most %d are allowed", len(env), MaxEnvEntries)
 	}
 	size := 0
 	for k, v := range env {
@@ -102,6 +104,10 @@ func checkEnv(env Map) error {
 		if !variable.MatchString(k) {
 			return InvalidField("env",
 				"%q cannot be the name of a variable; use letters, digits and underscores, with no digit first", k)
+		}
+		if len(k)+len(v) > MaxVariableBytes {
+			return InvalidField("env."+Printable(k, MaxMapKeyBytes),
+				"it has %d bytes, at most %d are allowed; use a file", len(k)+len(v), MaxVariableBytes)
 		}
 		if !utf8.ValidString(v) || strings.ContainsRune(v, 0) {
 			return InvalidField("env."+k, "it has a NUL or is not valid UTF-8")

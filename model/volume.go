@@ -9,7 +9,7 @@ import (
 
 // The limits of volumes.
 const (
-	MaxVolumeMounts = 16   // of an instance
+	MaxVolumeMounts = 128  // of an instance
 	MaxVolumes      = 1024 // of a node
 	MaxHostPaths    = 64   // that a node allows
 	MaxPathBytes    = 1024

@@ -14,7 +14,7 @@ const VolumeJobSequence = "job"
 func VolumeJobIDOf(n int64) string { return "job-" + strconv.FormatInt(n, 10) }
 
 // MaxJobVolumes is the maximum number of volumes of a job.
-const MaxJobVolumes = 32
+const MaxJobVolumes = 2 * MaxVolumeMounts // mounted, and declared by the image
 
 var backupID = regexp.MustCompile(`^[0-9a-f]{8}$`)
 

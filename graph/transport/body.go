@@ -81,9 +81,9 @@ func (h *Handler) largeBody(ctx context.Context) (body, error) {
 	}
 }
 
-// tooLarge refuses a large body unless the operation is one of agents.
+// tooLarge refuses a large body unless the operation may have one.
 func (h *Handler) tooLarge(size int, operation *graphql.OperationContext) error {
-	if int64(size) <= h.options.Limits.Body || forAgents(operation) {
+	if int64(size) <= h.options.Limits.Body || mayBeLarge(operation) {
 		return nil
 	}
 	return h.refuse("body", "the request has %d bytes, at most %d are allowed; split it", size, h.options.Limits.Body)

@@ -49,7 +49,7 @@ type Options struct {
 // Limits restrict the requests of clients. The zero value works.
 type Limits struct {
 	Body        int64 // size of a request or message in bytes; default: 64 KiB
-	AgentBody   int64 // the same for registerNode and reportInstances; default: 1 MiB
+	AgentBody   int64 // the same for reports of agents, launches and deployments; at least Body; default: 8 MiB
 	AgentBodies int   // bodies above Body in memory at the same time; default: 16
 
 	Tokens     int // tokens in a document; default: 1000
@@ -101,7 +101,8 @@ func (o Options) withDefaults() Options {
 // WithDefaults returns l with defaults for all zero fields.
 func (l Limits) WithDefaults() Limits {
 	orElse(&l.Body, 64<<10)
-	orElse(&l.AgentBody, 1<<20)
+	orElse(&l.AgentBody, 8<<20)
+	l.AgentBody = max(l.AgentBody, l.Body)
 	orElse(&l.AgentBodies, 16)
 	orElse(&l.Tokens, 1000)
 	orElse(&l.Depth, 20)

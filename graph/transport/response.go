@@ -2,6 +2,7 @@ package transport
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/99designs/gqlgen/graphql"
 	"github.com/vektah/gqlparser/v2/ast"
@@ -35,14 +36,12 @@ func encodeJSON(v any) []byte {
 	return b
 }
 
-// forAgents reports whether the operation is one of agents that may have a large body.
-func forAgents(operation *graphql.OperationContext) bool {
-	if operation.Operation.Operation != ast.Mutation {
-		return false
-	}
+// mayBeLarge reports whether the operation carries the inventory of a node or the settings of a workload.
+func mayBeLarge(operation *graphql.OperationContext) bool {
+	large := []string{"registerNode", "reportInstances", "launchInstance", "deployService", "deployApp", "planApp"}
 	for _, selection := range operation.Operation.SelectionSet {
 		field, ok := selection.(*ast.Field)
-		if !ok || field.Name != "registerNode" && field.Name != "reportInstances" {
+		if !ok || !slices.Contains(large, field.Name) {
 			return false
 		}
 	}

@@ -66,7 +66,7 @@ func TestWebSocket_Conversations(t *testing.T) {
 		{"silence after complete", []string{init, ack, subscribe("1", live), `<{"id":"1","type":"next"`, `{"id":"1","type":"complete"}`, `{"type":"ping"}`, `<{"type":"pong"}`}},
 		{"an id again right after complete", []string{init, ack, subscribe("1", live), `<{"id":"1","type":"next"`, `{"id":"1","type":"complete"}`, subscribe("1", live), `<{"id":"1","type":"next"`, `{"id":"1","type":"complete"}`, `{"type":"ping"}`, `<{"type":"pong"}`}},
 		{"complete of an unknown id", []string{init, ack, `{"id":"zz","type":"complete"}`, `{"type":"ping"}`, `<{"type":"pong"}`}},
-		{"too large", []string{init, ack, subscribe("1", strings.Repeat(" ", 2<<20)), "<close 1009"}},
+		{"too large", []string{init, ack, subscribe("1", strings.Repeat(" ", 9<<20)), "<close 1009"}},
 		{"above the usual limit", []string{init, ack, subscribe("1", "{ serverInfo { version } }"+strings.Repeat(" ", 70<<10)), `<{"id":"1","type":"error","payload":[{"message":"the request has 71`}},
 		{"too many operations", []string{init, ack, subscribe("1", live), `<{"id":"1","type":"next"`, subscribe("2", live), `<{"id":"2","type":"next"`, subscribe("3", live), `<{"id":"3","type":"error","payload":[{"message":"the limit of 2 operations`}},
 	} {

@@ -2,7 +2,6 @@ package oci
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -78,7 +77,7 @@ func (f *configFile) convert() (model.ImagePlatform, error) {
 // validate refuses a configuration that no service could have.
 func validate(c *model.ImageConfig) error {
 	if len(c.Volumes) > model.MaxVolumeMounts {
-		return errors.New("it has more than 16 volumes")
+		return fmt.Errorf("it has more than %d volumes", model.MaxVolumeMounts)
 	}
 	in := model.DeployServiceInput{Name: "image", Type: new(model.Nano)}
 	if len(c.Run(nil, nil)) == 0 {

@@ -168,8 +168,9 @@ func limitFlags(f *pflag.FlagSet, o *server.Options) {
 		"maximum time for an operation, or for one event of a subscription")
 	f.DurationVar(&o.PingInterval, "ping-interval", o.PingInterval,
 		"time between pings on a WebSocket, at most 20s; without an answer for twice this time, it is closed")
-	flagvalue.SizeVar(f, &l.Body, "max-body", units.Byte, "maximum size of a request")
-	flagvalue.SizeVar(f, &l.AgentBody, "max-agent-body", units.Byte, "maximum size of an agent's report")
+	flagvalue.SizeVar(f, &l.Body, "max-body", units.Byte, "maximum size of a request, but see --max-agent-body")
+	flagvalue.SizeVar(f, &l.AgentBody, "max-agent-body", units.Byte,
+		"maximum size of an agent's report, a launch or a deployment")
 	f.IntVar(&l.Tokens, "max-tokens", l.Tokens, "maximum number of tokens in a document")
 	f.IntVar(&l.Depth, "max-depth", l.Depth, "maximum nesting of selections in an operation")
 	f.IntVar(&l.Fields, "max-fields", l.Fields, "maximum number of fields in an operation, with fragments expanded")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
@@ -111,6 +112,11 @@ func (r *Registry) deployApp(v View, w *Writes, in *model.DeployAppInput, actor 
 		return nil, model.InvalidField("command", "there is no app %s yet, and nothing says what it should run; "+
 			"give an image, files or a command, or see the list of apps", model.AppPath(in.Project, in.Name))
 	}
+	if before == nil {
+		if err := checkFeedName(v, a); err != nil {
+			return nil, err
+		}
+	}
 	release, err := r.merge(v, a, base, in)
 	if err != nil {
 		return nil, err
@@ -140,6 +146,25 @@ func (r *Registry) deployApp(v View, w *Writes, in *model.DeployAppInput, actor 
 		r.WriteChangedApp(w, a, "its settings were changed")
 	}
 	return out, nil
+}
+
+// checkFeedName refuses a new app that would share its entries in the discovery feed with another app.
+func checkFeedName(v View, a *model.App) error {
+	spellings := func(name string) []string {
+		if _, bare, _ := strings.Cut(name, "-"); model.FeedName(bare) == name {
+			return []string{name, bare}
+		}
+		return []string{name, model.FeedName(name)}
+	}
+	for _, project := range spellings(a.Project) {
+		for _, name := range spellings(a.Name) {
+			if other := v.AppAt(model.AppPath(project, name)); other != nil {
+				return model.InvalidField("name", "the app %s has the same name in the discovery feed; choose another name",
+					core.AppPath(other))
+			}
+		}
+	}
+	return nil
 }
 
 // merge applies the input to a, and returns the release that results from base and the input.

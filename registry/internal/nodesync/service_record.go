@@ -1,8 +1,13 @@
 package nodesync
 
 import (
+	"bytes"
+	"compress/flate"
+	"encoding/base64"
 	"encoding/json"
+	"io"
 	"slices"
+	"strings"
 
 	"github.com/muster-cloud/muster/model"
 )
@@ -19,10 +24,10 @@ type serviceRecord struct {
 	Service      model.DeployServiceInput `json:"service"`
 }
 
-// recordOf returns the record of a service as JSON, or "" when it exceeds model.MaxRecordBytes.
+// recordOf returns the record of a service. Validation ensures that it fits into model.MaxRecordBytes.
 func recordOf(v View, s *model.Service) string {
 	restart, drain := s.Restart, s.DrainFor
-	text, err := json.Marshal(serviceRecord{
+	text, _ := json.Marshal(serviceRecord{
 		Epoch: v.Meta().Lineage.Label(s.DesiredRevision), Desired: s.Desired, OwnsInstance: s.OwnsInstance,
 		Announced: s.Announced, EnvNames: s.EnvNames,
 		Service: model.DeployServiceInput{
@@ -33,16 +38,43 @@ func recordOf(v View, s *model.Service) string {
 			Runtime: s.Runtime,
 		},
 	})
-	if err != nil || len(text) > model.MaxRecordBytes {
-		return ""
+	return packRecord(text)
+}
+
+// A record is JSON up to plainRecordBytes, which all releases read. A larger one is compressed, because each report of
+// its node repeats it.
+const (
+	plainRecordBytes = 16 << 10
+	packedPrefix     = "deflate:"
+)
+
+func packRecord(text []byte) string {
+	if len(text) <= plainRecordBytes {
+		return string(text)
 	}
-	return string(text)
+	var packed bytes.Buffer
+	w, _ := flate.NewWriter(&packed, flate.BestSpeed) // none of this can fail in memory
+	_, _ = w.Write(text)
+	_ = w.Close()
+	if record := packedPrefix + base64.StdEncoding.EncodeToString(packed.Bytes()); len(record) <= model.MaxRecordBytes {
+		return record
+	}
+	return "" // a service from before that validation; its node's reports would be refused
+}
+
+func unpackRecord(record string) io.Reader {
+	packed, isPacked := strings.CutPrefix(record, packedPrefix)
+	if !isPacked {
+		return strings.NewReader(record)
+	}
+	deflated := base64.NewDecoder(base64.StdEncoding, strings.NewReader(packed))
+	return io.LimitReader(flate.NewReader(deflated), model.MaxRecordBytes)
 }
 
 // parseRecord parses a record from an agent. It returns nil when there is none or when it is invalid.
 func (r *Registry) parseRecord(text string, in model.InstanceID) *serviceRecord {
 	var record serviceRecord
-	if text == "" || json.Unmarshal([]byte(text), &record) != nil {
+	if text == "" || json.NewDecoder(unpackRecord(text)).Decode(&record) != nil {
 		return nil
 	}
 	s := &record.Service

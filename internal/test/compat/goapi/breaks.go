@@ -1,6 +1,7 @@
 package goapi
 
 import (
+	"fmt"
 	"go/types"
 	"io/fs"
 	"regexp"
@@ -101,11 +102,18 @@ func (c *comparison) moved(from *types.Package, name string) bool {
 func (c *comparison) compare(before, now *types.Package, concern func(name string) bool) {
 	for _, change := range apidiff.Changes(before, now).Changes {
 		what, text, _ := strings.Cut(change.Message, ": ")
-		if change.Compatible || !concern(owner(what)) || c.isMove(before, text) {
+		if change.Compatible || !concern(owner(what)) || c.isMove(before, text) || isRaisedLimit(what, text) {
 			continue
 		}
 		c.broken = append(c.broken, broken(before, what, text))
 	}
+}
+
+// isRaisedLimit reports whether a change gives a constant Max… a higher value, which accepts all that it did before.
+func isRaisedLimit(name, change string) bool {
+	var was, is int64
+	_, err := fmt.Sscanf(change, "value changed from %d to %d", &was, &is)
+	return err == nil && strings.HasPrefix(name, "Max") && is > was
 }
 
 // compareMoved compares a moved type with its new declaration, which must have the same name.

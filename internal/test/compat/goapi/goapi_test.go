@@ -24,6 +24,8 @@ import (
 
 const Limit = 10
 
+const MaxNodes = 64
+
 var ErrGone io.Reader
 
 type Status string
@@ -125,6 +127,7 @@ func TestBreaks_FindsWhatNoLongerCompiles(t *testing.T) {
 		{"a function has another result", "cloud: Find", []edit{{cloud, "(*Node, error) { return nil, nil }", "*Node { return nil }"}}},
 		{"a constant is removed", "cloud: Limit", []edit{{cloud, "const Limit", "const limit"}}},
 		{"a constant has another value", "cloud: Limit", []edit{{cloud, "= 10", "= 11"}}},
+		{"a maximum is lowered", "cloud: MaxNodes", []edit{{cloud, "= 64", "= 63"}}},
 		{"a variable is removed", "cloud: ErrGone", []edit{{cloud, "ErrGone", "errGone"}}},
 		{"a field is removed", "cloud: Node.ID", []edit{{cloud, "ID     string", "id     string"}}},
 		{"a field has another type", "cloud: Node.ID", []edit{{cloud, "ID     string", "ID     int"}}},
@@ -171,6 +174,7 @@ func (n *Node) Label(key string) string { return key }
 		edits []edit
 	}{
 		{"nothing", nil},
+		{"a maximum is raised", []edit{{cloud, "= 64", "= 256"}}},
 		{"a function, a field and a method", []edit{{cloud, "type Port int", "type Port int\n\nfunc (Port) String() string { return \"\" }\n\nfunc New() {}"}, {cloud, "ID     string", "ID     string\n\tAge int"}}},
 		{"what is internal or generated may go", []edit{{"internal/hidden/hidden.go", "Hidden", "hidden"}, {"wire/wire.go", "type Request struct{ Text string }", ""}}},
 		{"a type is renamed, with an alias", []edit{{cloud, "type Port int", "type Port = Number\n\ntype Number int"}}},

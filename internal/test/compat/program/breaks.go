@@ -103,7 +103,7 @@ func (b *Binary) flagBreaks(ctx context.Context, path string, f Flag, h help, tr
 	if f.Short != now.short && f.Short != "" {
 		add("-"+f.Short+" is short for it", "it is not", "keep the short form")
 	}
-	if !sameDefault(f.Default, now.standard) {
+	if !sameDefault(f.Default, now.standard) && !isRaisedLimit(f.Name, f.Default, now.standard) {
 		add(fmt.Sprintf("its default is %q", f.Default), fmt.Sprintf("its default is %q", now.standard),
 			"leave the default as it is; who wants another value can give it")
 	}

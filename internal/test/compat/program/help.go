@@ -74,6 +74,14 @@ func parseFlag(short, text string) shownFlag {
 // sameDefault reports whether two defaults have the same value, such as 1m and 60s, or 1048576 and 1 MiB.
 func sameDefault(a, b string) bool { return a == b || plain(a) == plain(b) }
 
+// isRaisedLimit reports whether a flag --max-… has a higher default, which accepts all that it accepted before.
+// --max-shrink is a guard on which users rely.
+func isRaisedLimit(flag, was, is string) bool {
+	before, err := strconv.ParseInt(plain(was), 10, 64)
+	now, _ := strconv.ParseInt(plain(is), 10, 64)
+	return strings.HasPrefix(flag, "max-") && flag != "max-shrink" && err == nil && before > 0 && now > before
+}
+
 // plain converts sizes to bytes, durations to nanoseconds, and zero values to an empty text. It returns other text
 // unchanged.
 func plain(text string) string {

@@ -63,6 +63,7 @@ func TestCommandBreaks_FindsWhatWasRemoved(t *testing.T) {
 		{"a flag", "flag --zone of muster node list", flag(program.Flag{Name: "zone", Accepts: []string{"any text"}})},
 		{"a short form", "flag --watch of muster node list", flag(program.Flag{Name: "watch", Short: "W", Accepts: []string{"true"}})},
 		{"values of a flag", "flag --watch of muster node list", flag(program.Flag{Name: "watch", Accepts: []string{"any text"}})},
+		{"a lowered limit", "flag --max-body of muster server", program.Command{Command: "muster server", Flags: []program.Flag{{Name: "max-body", Accepts: []string{"7"}, Default: "1GiB"}}}},
 		{"a default", "flag --watch of muster node list", flag(program.Flag{Name: "watch", Accepts: []string{"true"}, Default: "true"})},
 		{"a variable", "flag --timeout of muster node list", flag(program.Flag{
 			Name: "timeout", Accepts: []string{"90s"}, Default: "30s", Variables: []string{"MUSTER_TIMEOUT", "MUSTER_PATIENCE"},
@@ -84,6 +85,7 @@ func TestCommandBreaks_LetsAdditionsPass(t *testing.T) {
 	promised := []program.Command{
 		{Command: "muster", Flags: []program.Flag{{Name: "timeout", Accepts: []string{"90s"}, Default: "30000ms"}}},
 		{Command: "muster node list", Flags: []program.Flag{{Name: "watch", Short: "w", Accepts: []string{"", "true", "false"}}}},
+		{Command: "muster server", Flags: []program.Flag{{Name: "max-body", Accepts: []string{"7"}, Default: "1KiB"}}},
 		{Command: "muster agent", Flags: []program.Flag{{Name: "artifact-limit", Accepts: []string{"7"}, Default: "1 GiB"}}},
 	}
 	broken, err := binary(t).CommandBreaks(t.Context(), promised)

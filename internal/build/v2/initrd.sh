@@ -5,4 +5,5 @@ for module in virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev vir
 	/bin/busybox insmod /modules/$module.ko
 done
 /bin/busybox mount -t ext4 /dev/vda /root
+/bin/busybox mount -t ext4 /dev/vdb /root/v2
 exec /bin/busybox switch_root /root /lib/systemd/systemd

@@ -1,6 +1,9 @@
 #!/bin/bash
 # What runs in the virtual machine, as a service; its output is the console's.
-tests=$(cat /v2/tests)
+shopt -s nullglob
+tests='' launchers=''
+# shellcheck source=/dev/null
+. /v2/settings
 status=0
 echo "== kernel $(uname -r); /sys/fs/cgroup is $(stat -fc %T /sys/fs/cgroup) with $(cat /sys/fs/cgroup/cgroup.controllers); process 1 is $(cat /proc/1/comm) $(systemctl --version | sed -n '1s/systemd //p')"
 run() { # name, command
@@ -11,10 +14,18 @@ run() { # name, command
 	echo "== $name: $((SECONDS - began)) s, exit $result"
 	[ $result -eq 0 ] || status=1
 }
-run "cgroups" /v2/cgroup.test -test.v -test.run='OnThisHost|V2'
-run "launcher systemd" --setenv=MUSTER_TEST_LAUNCHER=systemd /v2/nspawn.test -test.v -test.timeout=20m -test.run="$tests"
-# Only there does a machine go on when its supervisor is killed.
-run "launcher direct" --setenv=MUSTER_TEST_LAUNCHER=direct /v2/nspawn.test -test.v -test.timeout=20m -test.run="$tests|TestSurvive_SupervisorKilled"
+for script in /v2/scripts/*; do
+	run "${script##*/}" --setenv=MUSTER=/v2/muster "$script"
+done
+if [ -n "$tests" ]; then
+	run "cgroups" /v2/cgroup.test -test.v -test.run='OnThisHost|V2'
+	for launcher in $launchers; do
+		skip=TestSurvive_SupervisorKilled # systemd ends a unit whose supervisor is killed
+		[ "$launcher" = systemd ] || skip=
+		run "launcher $launcher" --setenv=MUSTER_TEST_LAUNCHER="$launcher" \
+			/v2/nspawn.test -test.v -test.timeout=20m -test.run="$tests" -test.skip="$skip"
+	done
+fi
 [ $status -ne 0 ] || echo "== all passed"
 sync
 systemctl poweroff --force --force

@@ -20,14 +20,15 @@ const (
 	opaqueName     = ".wh..wh..opq"
 	aufsPrefix     = ".wh..wh." // other names with it are internal files of AUFS
 
-	opaqueAttribute = "trusted.overlay.opaque"
+	opaqueAttribute  = "trusted.overlay.opaque"
+	impliedAttribute = "trusted.muster.implied"
 )
 
 // CheckLayer reads a layer of an OCI image and returns its summary. The digest covers the uncompressed tar file.
 //
 // Unlike other archives, a layer may be empty, and may have absolute paths, which are relative to its root; symbolic
-// links to any target; a path twice, of which the last entry counts; whiteouts; and devices and pipes, which are left
-// out.
+// links to any target; a path twice, of which the last entry counts; whiteouts; named pipes; devices, which are left
+// out; and long runs of zeros.
 func CheckLayer(ctx context.Context, from io.Reader, limits Limits) (Summary, error) {
 	digest := sha256.New()
 	r, err := open(from, limits, digest)
@@ -37,8 +38,12 @@ func CheckLayer(ctx context.Context, from io.Reader, limits Limits) (Summary, er
 	defer r.close()
 	r.layer = newWhiteouts()
 	for err == nil {
+		var entry *tar.Header
 		if err = ctx.Err(); err == nil {
-			_, err = r.next()
+			entry, err = r.next()
+		}
+		if err == nil {
+			err = r.copySparse(nil, entry)
 		}
 	}
 	if !errors.Is(err, io.EOF) || ctx.Err() != nil {
@@ -59,6 +64,39 @@ func UnpackLayer(ctx context.Context, dir string, from io.Reader, limits Limits)
 func IsOpaque(dir string) bool {
 	n, err := unix.Lgetxattr(dir, opaqueAttribute, make([]byte, 1))
 	return err == nil && n == 1
+}
+
+// IsImplied reports whether UnpackLayer created a directory for which the layer has no entry. Such a directory should
+// keep the owner and mode that it has in the layers below. For the root, it reports whether the layer has any.
+func IsImplied(dir string) bool {
+	n, err := unix.Lgetxattr(dir, impliedAttribute, make([]byte, 1))
+	return err == nil && n == 1
+}
+
+// markImplied marks the directories without an entry, and sets their mode regardless of the umask.
+func (u *unpacking) markImplied() error {
+	mark := func(dir int) error {
+		return errors.Join(unix.Fchmod(dir, 0o755), unix.Fsetxattr(dir, impliedAttribute, []byte("y"), 0))
+	}
+	for name, kind := range u.tree {
+		if kind != implied || u.layer == nil {
+			continue
+		}
+		if err := errors.Join(u.inDir(name, mark), u.inDir(".", mark)); err != nil {
+			return fmt.Errorf("mark the directory %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// makePipe creates a named pipe.
+func (u *unpacking) makePipe(name string, e *tar.Header) error {
+	return u.inDir(path.Dir(name), func(dir int) error {
+		if err := unix.Mkfifoat(dir, path.Base(name), 0o600); err != nil {
+			return fmt.Errorf("create the pipe %s: %w", name, err)
+		}
+		return errors.Join(u.own(name, e), unix.Fchmodat(dir, path.Base(name), uint32(e.Mode), 0))
+	})
 }
 
 // whiteouts collects what a layer deletes. They are applied last, because they concern only the layers below, wherever
@@ -114,15 +152,22 @@ func (r *reader) addToLayer(h *tar.Header) (*tar.Header, error) {
 	return r.addEntry(h)
 }
 
-// addEntry accepts symbolic links that climb above the root. In an instance, they end at its root.
+// addEntry accepts pipes, and symbolic links that climb above the root. In an instance, these end at its root.
 func (r *reader) addEntry(h *tar.Header) (*tar.Header, error) {
 	target := h.Linkname
 	if h.Typeflag == tar.TypeSymlink && target != "" {
 		h.Linkname = "/" + target
 	}
+	isPipe := h.Typeflag == tar.TypeFifo
+	if isPipe { // the rules are those of an empty file
+		h.Typeflag = tar.TypeReg
+		h.Size = 0
+	}
 	entry, err := r.tree.add(h)
 	switch {
 	case entry == nil:
+	case isPipe:
+		entry.Typeflag = tar.TypeFifo
 	case h.Typeflag == tar.TypeSymlink:
 		entry.Linkname = target
 	case h.Typeflag == tar.TypeLink:
@@ -132,7 +177,7 @@ func (r *reader) addEntry(h *tar.Header) (*tar.Header, error) {
 }
 
 func isDevice(kind byte) bool {
-	return kind == tar.TypeChar || kind == tar.TypeBlock || kind == tar.TypeFifo
+	return kind == tar.TypeChar || kind == tar.TypeBlock
 }
 
 func (r *reader) addWhiteout(h *tar.Header, name string) error {

@@ -8,7 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+
+	"github.com/klauspost/compress/zstd"
 
 	"github.com/muster-cloud/muster/archive"
 	"github.com/muster-cloud/muster/internal/oci/ocitest"
@@ -29,6 +32,8 @@ func listLayer(t *testing.T, dir string) string {
 		case entry.Type() == fs.ModeSymlink:
 			target, _ := os.Readlink(path)
 			all = append(all, name+"->"+target)
+		case entry.Type() == fs.ModeNamedPipe:
+			all = append(all, name+":pipe")
 		case !entry.IsDir():
 			all = append(all, name+":whiteout")
 		}
@@ -53,7 +58,7 @@ func TestUnpackLayer(t *testing.T) {
 		"absolute paths":        {entries: entries(ocitest.Dir("/"), file("/a", "1"), special("/b", tar.TypeLink, "/a")), want: "a=1 b=1"},
 		"the last entry counts": {entries: entries(file("a", "1"), link("a", "x"), file("a", "2"), ocitest.Dir("d"), ocitest.Dir("d")), want: "a=2"},
 		"a link that climbs":    {entries: entries(link("a", "../../etc")), want: "a->../../etc"},
-		"devices":               {entries: entries(special("d/disk", tar.TypeBlock, ""), special("p", tar.TypeFifo, ""), special("q", tar.TypeLink, "p"))},
+		"devices and pipes":     {entries: entries(special("d/disk", tar.TypeBlock, ""), special("p", tar.TypeFifo, ""), special("q", tar.TypeLink, "p")), want: "p:pipe q:pipe"},
 		"a whiteout":            {entries: entries(file("d/.wh.a", "")), want: "d/a:whiteout"},
 		"deleted and created":   {entries: entries(file(".wh.a", ""), file("a", "1"), file("d/b", "2"), file(".wh.d", "")), want: "a=1 d/:opaque d/b=2"},
 		"an opaque directory":   {entries: entries(file("d/a", "1"), file("d/.wh..wh..opq", ""), file("d/e/.wh.b", "")), want: "d/:opaque d/a=1"},
@@ -86,6 +91,31 @@ func TestUnpackLayer(t *testing.T) {
 	}
 }
 
+func TestUnpackLayer_ZerosAreNoBomb(t *testing.T) {
+	const size = 66 << 20
+	packer, _ := zstd.NewWriter(nil) // fails only for options
+	content := strings.Repeat("\x00", size-1<<20) + "x" + strings.Repeat("\x00", 1<<20-1)
+	packed, dir := packer.EncodeAll(ocitest.Layer(t, ocitest.File("lastlog", content)), nil), t.TempDir()
+	checked, checkErr := archive.CheckLayer(t.Context(), bytes.NewReader(packed), archive.Limits{})
+	made, err := archive.UnpackLayer(t.Context(), dir, bytes.NewReader(packed), archive.Limits{})
+	err = errors.Join(checkErr, err, archive.Limits{}.CheckSum(int64(len(packed)), made.Unpacked, 1))
+	if err != nil || checked != made {
+		t.Fatalf("checked %+v, unpacked %+v: %v", checked, made, err)
+	}
+	var info syscall.Stat_t
+	got, _ := os.ReadFile(dir + "/lastlog")
+	if syscall.Stat(dir+"/lastlog", &info) != nil || string(got) != content || info.Blocks*512 > 1<<20 {
+		t.Errorf("the file differs, or is not sparse: %d bytes in %d blocks", len(got), info.Blocks)
+	}
+	if _, err := archive.CheckLayer(t.Context(), bytes.NewReader(packed), archive.Limits{Unpacked: size - 1}); err == nil {
+		t.Error("zeros do not count against the size")
+	}
+	packed = packer.EncodeAll(ocitest.Layer(t, ocitest.File("bomb", strings.Repeat("x", size))), nil)
+	if _, err := archive.CheckLayer(t.Context(), bytes.NewReader(packed), archive.Limits{}); err == nil {
+		t.Error("other bytes do not count against the ratio")
+	}
+}
+
 func entries(all ...ocitest.Entry) []ocitest.Entry { return all }
 
 // What the server accepts, a node can unpack, and nothing is written beside the layer.
@@ -93,7 +123,7 @@ func FuzzLayer(f *testing.F) {
 	f.Add([]byte{0, 1, 2, 1, 3, 2, 2, 0, 4})
 	f.Add([]byte{2, 0, 9, 0, 3, 0, 0, 5, 0, 3, 1, 0, 4, 0, 0})
 	names := []string{"a", "b", "a/b", "a/.wh.b", ".wh.a", "a/.wh..wh..opq", "/a", "a/b/c", "..", "../outside", "a/b/.wh.c"}
-	kinds := []byte{tar.TypeReg, tar.TypeDir, tar.TypeSymlink, tar.TypeLink, tar.TypeChar}
+	kinds := []byte{tar.TypeReg, tar.TypeDir, tar.TypeSymlink, tar.TypeLink, tar.TypeChar, tar.TypeFifo}
 	f.Fuzz(func(t *testing.T, choices []byte) {
 		var all []ocitest.Entry
 		for ; len(choices) >= 3 && len(all) < 12; choices = choices[3:] {

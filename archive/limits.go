@@ -111,15 +111,16 @@ func (c *counter) Read(p []byte) (int, error) {
 
 // ratio fails when the unpacked size exceeds the ratio.
 type ratio struct {
-	from io.Reader
-	in   *counter
-	out  int64
+	from  io.Reader
+	in    *counter
+	out   int64
+	holes int64 // bytes of out that take no space
 }
 
 func (r *ratio) Read(p []byte) (int, error) {
 	n, err := r.from.Read(p)
 	r.out += int64(n)
-	if limits := r.in.limits; limits.bombs(r.out, max(r.in.read, limits.Size)) {
+	if limits := r.in.limits; limits.bombs(r.out-r.holes, max(r.in.read, limits.Size)) {
 		return 0, limits.bomb()
 	}
 	return n, err

@@ -21,6 +21,8 @@ type reader struct {
 	in     *counter
 	tar    *tar.Reader
 	plain  io.Reader // the tar file, decompressed
+	ratio  *ratio
+	block  []byte // buffer of copySparse
 	close  func()
 	limits Limits
 	tree   tree
@@ -34,7 +36,7 @@ type reader struct {
 // Summary describes an archive.
 type Summary struct {
 	Digest   string // of the canonical form: "sha256:" and 64 hex digits
-	Unpacked int64  // bytes of all files together
+	Unpacked int64  // bytes of all files together; of a layer, without their holes
 	Entries  int
 	Boot     bool // the tree has a systemd that can be booted
 	// Layout reports that the tree is no root file system, but an OCI layout or the result of docker save.
@@ -50,7 +52,8 @@ func open(from io.Reader, limits Limits, copied io.Writer) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	plain = &ratio{from: plain, in: in}
+	measured := &ratio{from: plain, in: in}
+	plain = measured
 	if copied != nil {
 		plain = io.TeeReader(plain, copied)
 	}
@@ -58,6 +61,7 @@ func open(from io.Reader, limits Limits, copied io.Writer) (*reader, error) {
 		in:     in,
 		tar:    tar.NewReader(plain),
 		plain:  plain,
+		ratio:  measured,
 		close:  end,
 		limits: limits,
 		tree:   tree{},
@@ -116,6 +120,7 @@ func (r *reader) next() (*tar.Header, error) {
 			if r.sum.Entries == 0 && r.layer == nil {
 				return nil, &Refused{Why: "has no entries"}
 			}
+			r.sum.Unpacked -= r.ratio.holes
 			r.sum.Layout = r.tree.isLayout()
 			return nil, io.EOF
 		case err != nil:

@@ -96,6 +96,8 @@ func (u *unpacking) make(e *tar.Header) error {
 			return err
 		}
 		return u.own(name, e)
+	case tar.TypeFifo:
+		return u.makePipe(name, e)
 	case tar.TypeLink:
 		return u.root.Link(e.Linkname, name)
 	}
@@ -115,7 +117,12 @@ func (u *unpacking) file(name string, e *tar.Header) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	if err := u.copyContent(f, e); err != nil {
+	if u.layer != nil {
+		err = u.copySparse(f, e)
+	} else {
+		err = u.copyContent(f, e)
+	}
+	if err != nil {
 		return err
 	}
 	if u.owners { // before the mode, because chown clears the set-user-id bit
@@ -139,14 +146,8 @@ func (u *unpacking) stamp(name string, at time.Time) error { return u.root.Chtim
 
 // finish sets the modes and times of directories, the innermost first.
 func (u *unpacking) finish() error {
-	for name, kind := range u.tree {
-		if kind != implied || u.layer == nil {
-			continue
-		}
-		// Regardless of the umask. A directory with only devices was not created.
-		if err := chmodDir(u.root, name, 0o755); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
+	if err := u.markImplied(); err != nil {
+		return err
 	}
 	done := map[string]bool{} // a layer may list a directory twice, and the last entry counts
 	for _, e := range slices.Backward(u.dirs) {

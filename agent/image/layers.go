@@ -94,7 +94,9 @@ func (p *Puller) assemble(ctx context.Context, part *os.File, img Image) (err er
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	img.Lower = p.o.Store.lower(img.OCI.Layers)
+	if img.Lower, err = addParents(filepath.Join(pending, treeName), p.o.Store.lower(img.OCI.Layers)); err != nil {
+		return err
+	}
 	return p.publish(pending, img)
 }
 

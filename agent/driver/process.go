@@ -17,8 +17,8 @@ import (
 // namespaces and limits of its machine, has no privilege that the machine's process 1 lacks, and ends with its machine.
 // It outlives the agent: a new Driver lists and controls the processes that an earlier one started.
 //
-// When the first process of a command ends, its remaining child processes are killed. All methods are safe for
-// concurrent use.
+// When the first process of a command ends, its remaining child processes are killed; during StopProcess, they get the
+// signal and the rest of the grace period first. All methods are safe for concurrent use.
 type Processes interface {
 	// StartProcess starts a process and returns when it runs or has already ended. If it cannot be started, its status
 	// is Exited with the reason, and there is no error. It replaces an Exited process of that name and continues its
@@ -121,6 +121,8 @@ type ProcessStatus struct {
 	Output   string      `json:"output"`   // once Exited: the end of its log, at most OutputLimit bytes of valid UTF-8
 	Started  time.Time   `json:"started"`
 	Ended    time.Time   `json:"ended"`
+	// Overdue reports that StopProcess killed it, or one of its children, after the grace period.
+	Overdue bool `json:"overdue,omitempty"`
 }
 
 // Cause says what ended a process.

@@ -34,6 +34,16 @@ func inside(leader process, fn func() error) error {
 	})
 }
 
+// insidePrivileged is inside with all privileges. It is only for a machine in which nothing of the image runs yet.
+func insidePrivileged(leader process, fn func() error) error {
+	return thread.Run(func() error {
+		if _, err := enter(leader); err != nil {
+			return err
+		}
+		return fn()
+	})
+}
+
 // enter moves the thread into the namespaces and the root of a machine. It returns the capability bounding set of the
 // machine's process 1.
 func enter(leader process) (bound uint64, err error) {

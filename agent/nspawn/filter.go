@@ -3,6 +3,7 @@ package nspawn
 import (
 	"fmt"
 	"math"
+	"slices"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -30,8 +31,8 @@ func deniedCalls() []uint32 {
 }
 
 // filter returns the seccomp filter for everything that is started in a machine. It refuses calls of other
-// architectures, calls newer than lastCall, denied calls, and audit sockets.
-func filter() []unix.SockFilter {
+// architectures, calls newer than lastCall, denied calls other than those allowed, and audit sockets.
+func filter(allowed []uint32) []unix.SockFilter {
 	load := func(offset uint32) unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: offset}
 	}
@@ -50,7 +51,9 @@ func filter() []unix.SockFilter {
 		refuse(unix.ENOSYS),
 	}
 	for _, call := range deniedCalls() {
-		code = append(code, jump(unix.BPF_JEQ, call, 0, 1), refuse(unix.EPERM))
+		if !slices.Contains(allowed, call) {
+			code = append(code, jump(unix.BPF_JEQ, call, 0, 1), refuse(unix.EPERM))
+		}
 	}
 	return append(code,
 		jump(unix.BPF_JEQ, unix.SYS_SOCKET, 0, 5),
@@ -65,7 +68,7 @@ func filter() []unix.SockFilter {
 
 // installFilter permanently filters the system calls of this thread and its children.
 func installFilter() error {
-	code := filter()
+	code := filter(nil)
 	if len(code) > math.MaxUint16 {
 		return fmt.Errorf("the filter of system calls is too long: %d instructions", len(code))
 	}

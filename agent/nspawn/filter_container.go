@@ -8,6 +8,12 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
+// containerCalls returns the denied calls that a machine with muster-init may make, as in Docker. Without
+// CAP_SYS_TIME, they can only read the state of the clock.
+func containerCalls() []uint32 {
+	return []uint32{unix.SYS_ADJTIMEX, unix.SYS_CLOCK_ADJTIME, unix.SYS_CLOCK_SETTIME, unix.SYS_SETTIMEOFDAY}
+}
+
 // containerRules returns the seccomp rules that a machine with muster-init has before filter. They close the ways out
 // that Docker's default capabilities leave. added are the capabilities that its launch requested.
 func containerRules(added model.CapabilitySet) []unix.SockFilter {

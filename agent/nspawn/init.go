@@ -30,7 +30,7 @@ const (
 	maxOpenFiles = 1 << 20
 	// moreCalls are system calls that Docker allows and systemd-nspawn does not.
 	moreCalls = "@memlock @pkey futex_requeue futex_wait futex_wake landlock_add_rule landlock_create_ruleset " +
-		"landlock_restrict_self map_shadow_stack memfd_secret"
+		"landlock_restrict_self map_shadow_stack memfd_secret @clock"
 )
 
 // initPlan describes a machine whose process 1 is muster-init.
@@ -57,10 +57,10 @@ func (r record) initArguments() []string {
 // stageInit writes muster-init and its policy, and returns the socket for it to listen on.
 func (m machine) stageInit(r record) (*os.File, error) {
 	added, _ := model.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
-	policy, err := binary.Append(binary.NativeEndian.AppendUint64(nil, uint64(r.Init.Keep)), binary.NativeEndian,
-		append(containerRules(added), filter()...))
+	code, err := binary.Append(nil, binary.NativeEndian, append(containerRules(added), filter(containerCalls())...))
+	policy := pid1.Policy{Own: uint64(r.Init.Keep), AppArmor: loadAppArmorProfile(), Filter: code}
 	err = errors.Join(err, os.Mkdir(initDir, 0o755),
-		os.WriteFile(filepath.Join(initDir, filepath.Base(pid1.Policy)), policy, 0o600),
+		os.WriteFile(filepath.Join(initDir, filepath.Base(pid1.PolicyFile)), policy.Bytes(), 0o600),
 		os.WriteFile(filepath.Join(initDir, filepath.Base(pid1.Program)), []byte(program.Binary()), 0o700))
 	if err != nil {
 		return nil, fmt.Errorf("write muster-init: %w", err)
@@ -99,6 +99,9 @@ func (s *supervisor) startEntrypoint() (err error) {
 	workDir := func() error { return os.MkdirAll("/"+s.record.Init.Dir, 0o755) } // it may be in a volume
 	if err := errors.Join(s.fillRun(), allowUsers(leader), inside(leader, workDir)); err != nil {
 		fmt.Fprintln(os.Stderr, "the instance lacks a default of containers:", err)
+	}
+	if err := insidePrivileged(leader, maskPaths); err != nil {
+		return err
 	}
 	if len(s.record.Command) == 0 {
 		err, s.entrypoint = s.entrypoint.conn.Close(), nil

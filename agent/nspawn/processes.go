@@ -149,7 +149,7 @@ func (d *Driver) putService(ctx context.Context, at machine, r serviceRecord) (*
 			"machine", r.Spec.Machine, "service", r.Spec.Name, "file", at.path(processFile), "err", damage,
 		)
 	}
-	for _, file := range []string{"state.json", "stopping", "exit.json"} {
+	for _, file := range []string{"state.json", "stopping", stopFile, overdueFile, "exit.json"} {
 		if err := at.drop(file); err != nil {
 			return nil, errors.Join(err, lock.Close())
 		}
@@ -238,132 +238,6 @@ func (d *Driver) shimCommand(verb string, args ...string) (*exec.Cmd, *os.File, 
 	cmd.Env = d.opts.environ()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	return cmd, sealed, nil
-}
-
-// StopProcess implements driver.Processes.
-func (d *Driver) StopProcess(ctx context.Context, ref driver.ProcessRef, stop driver.Stop) (driver.ProcessStatus, error) {
-	sig, err := signalOf(stop.Signal)
-	if err != nil {
-		return driver.ProcessStatus{}, err
-	}
-	at := d.serviceAt(ref)
-	if !isName(at.name) {
-		return driver.ProcessStatus{}, fmt.Errorf("%w: process %.80q", driver.ErrNotFound, ref)
-	}
-	unlock, err := d.keys.lock(ctx, at.name)
-	if err != nil {
-		return driver.ProcessStatus{}, err
-	}
-	defer unlock()
-	status, err := d.observedService(ctx, at)
-	if err != nil || status.State == driver.Exited {
-		return status, err
-	}
-	return d.stopService(ctx, at, sig, stop.Grace)
-}
-
-// stopService signals a process, kills it after grace, and returns how it ended.
-func (d *Driver) stopService(
-	ctx context.Context, at machine, sig unix.Signal, grace time.Duration,
-) (driver.ProcessStatus, error) {
-	d.noteStop(at)
-	if err := d.signalService(ctx, at, sig); err != nil {
-		return driver.ProcessStatus{}, err
-	}
-	if status, err := d.awaitExit(ctx, at, grace); err == nil || ctx.Err() != nil {
-		return status, err
-	}
-	if err := d.killService(ctx, at); err != nil {
-		return driver.ProcessStatus{}, err
-	}
-	return d.awaitExit(ctx, at, 30*time.Second)
-}
-
-// awaitExit waits until the end of a process is recorded. A free lock does not prove that: a supervisor that is killed
-// releases the lock too, and the process then gets a new one.
-func (d *Driver) awaitExit(ctx context.Context, at machine, limit time.Duration) (driver.ProcessStatus, error) {
-	limited, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	for limited.Err() == nil {
-		if err := d.awaitEnd(limited, at); err != nil {
-			return driver.ProcessStatus{}, err
-		}
-		if status, err := d.observedService(ctx, at); err != nil || status.State == driver.Exited {
-			return status, err
-		}
-		select { // a supervisor that fails at once must not be started in a tight loop
-		case <-limited.Done():
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
-	return driver.ProcessStatus{}, limited.Err()
-}
-
-// signalService sends a signal to a process and its process group. If the record of what runs is damaged, it sends the
-// signal to everything that the process started.
-func (d *Driver) signalService(ctx context.Context, at machine, sig unix.Signal) error {
-	var s serviceState
-	if at.read("state.json", &s) == nil {
-		if !s.Main.alive() {
-			return nil
-		}
-		// To its process group: a shell that waits for a program would not forward the signal.
-		target := -s.Main.PID
-		if exists(d.machine(refOf(at.name).Machine).path(initSocket)) {
-			target = pid1.StopTarget(s.Main.PID, statusField(s.Main.PID, "Name"))
-		}
-		if err := unix.Kill(target, sig); err != nil && !errors.Is(err, unix.ESRCH) {
-			return fmt.Errorf("signal %s: %w", at.name, err)
-		}
-		return nil
-	}
-	r, _, err := d.processRecord(ctx, at)
-	if err != nil {
-		return err
-	}
-	pids, err := r.Group.Processes()
-	for _, pid := range pids {
-		if p, gone := identify(pid); gone == nil {
-			err = errors.Join(err, p.signal(sig))
-		}
-	}
-	return err
-}
-
-// killService kills a process and everything that it started, and waits until its supervisor has recorded that. After
-// 10 s, it kills the supervisor too.
-func (d *Driver) killService(ctx context.Context, at machine) error {
-	r, _, err := d.processRecord(ctx, at)
-	if err != nil {
-		return err
-	}
-	for deadline := time.Now().Add(10 * time.Second); ; {
-		if err := r.Group.Kill(); err != nil {
-			return err
-		}
-		leaving, cancel := context.WithTimeout(ctx, time.Second)
-		err := d.awaitEnd(leaving, at)
-		cancel()
-		if err == nil || ctx.Err() != nil {
-			return errors.Join(err, ctx.Err())
-		}
-		if time.Now().After(deadline) {
-			var s serviceState
-			if err := at.read("state.json", &s); err != nil {
-				return err
-			}
-			return errors.Join(s.Supervisor.signal(unix.SIGKILL), d.awaitEnd(ctx, at))
-		}
-	}
-}
-
-// signalOf parses the name of a signal. The default is SIGTERM.
-func signalOf(name string) (unix.Signal, error) {
-	if name == "" {
-		return unix.SIGTERM, nil
-	}
-	sig, err := model.ParseSignal("signal", name)
-	return unix.Signal(sig), err
 }
 
 // RemoveProcess implements driver.Processes.

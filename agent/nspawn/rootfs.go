@@ -146,12 +146,19 @@ func (r rootfs) complete(launch record) error {
 // machineID matches the contents of /etc/machine-id that systemd-nspawn accepts, and one of only zeros.
 var machineID = regexp.MustCompile(`^(|[0-9a-f]{32}\n?)$`)
 
-// completeContainer creates /tmp if the image lacks it, and empties a machine ID that systemd-nspawn would refuse.
+// completeContainer creates the files that Docker adds to an image, and empties a machine ID that systemd-nspawn would
+// refuse.
 func (r rootfs) completeContainer() error {
 	if os.Mkdir(string(r)+"/tmp", 0o700) == nil {
 		if err := os.Chmod(string(r)+"/tmp", fs.ModeSticky|0o777); err != nil {
 			return err
 		}
+	}
+	// These may exist, and a machine must start with a full disk too.
+	_ = unix.Mknod(string(r)+"/.dockerenv", unix.S_IFREG|0o644, 0)
+	if etc, _ := r.dir("/etc"); etc != nil {
+		_ = etc.Symlink("/proc/mounts", "mtab")
+		_ = etc.Close()
 	}
 	id, err := r.text("/etc/machine-id", 64)
 	if err != nil || !machineID.MatchString(id) || strings.HasPrefix(id, strings.Repeat("0", 32)) {

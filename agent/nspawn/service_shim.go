@@ -80,6 +80,7 @@ func (a *attendant) run(ready *os.File) error {
 	_ = ready.Close()
 	stop := a.keepBound()
 	status, withMachine := c.wait()
+	a.awaitChildren()
 	stop()
 	return finishService(a.machine, a.record, serviceEnd{status: &status, withMachine: withMachine})
 }
@@ -136,6 +137,7 @@ func (a *attendant) adopt() error {
 	defer unix.Close(fd)
 	stop := a.keepBound()
 	_ = a.state.Main.wait() // if waiting fails, it counts as ended
+	a.awaitChildren()
 	stop()
 	return a.finish(collected(fd), nil)
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/internal/thread"
 	"github.com/muster-cloud/muster/model"
 )
@@ -215,12 +216,31 @@ func (s *supervisor) start() error {
 // "supervisor" inside it, as systemd-nspawn does too, so that controllers can be enabled for the payload.
 func (s *supervisor) startInGroup() error {
 	if s.record.Unit != "" {
-		return errors.Join(s.cmd.Start(), s.record.Group.StepAside("supervisor"))
+		return errors.Join(s.startInNetwork(), s.record.Group.StepAside("supervisor"))
 	}
 	if err := s.record.Group.Join(os.Getpid()); err != nil {
 		return err
 	}
-	return errors.Join(s.cmd.Start(), s.record.Supervisors.Join(os.Getpid()))
+	return errors.Join(s.startInNetwork(), s.record.Supervisors.Join(os.Getpid()))
+}
+
+// startInNetwork starts the command in the machine's network namespace. systemd-nspawn mounts /sys before it enters
+// that itself, and /sys would show the interfaces of the node.
+func (s *supervisor) startInNetwork() error {
+	if s.record.Spec.Addr == "" {
+		return s.cmd.Start()
+	}
+	namespace, err := os.Open(network.Namespace(s.name))
+	if err != nil {
+		return err
+	}
+	defer namespace.Close()
+	return thread.Run(func() error {
+		if err := unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err != nil {
+			return fmt.Errorf("enter its network: %w", err)
+		}
+		return s.cmd.Start()
+	})
 }
 
 // await handles signals and notices until systemd-nspawn has ended. wait has to block until then.

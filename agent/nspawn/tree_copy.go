@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// treeCopy copies directories, files and links with their owners, modes and times. It follows no links, and leaves out
-// devices, pipes and sockets.
+// treeCopy copies directories, files, pipes and links with their owners, modes and times. It follows no links, and
+// leaves out devices and sockets.
 type treeCopy struct {
 	from, to *os.Root
 	below    string            // directory to create in to
@@ -45,6 +45,8 @@ func (c *treeCopy) copy(ctx context.Context, name string) error {
 		}
 		uid, gid := c.ownerOf(info)
 		return c.to.Lchown(to, uid, gid)
+	case fs.ModeNamedPipe:
+		return c.makePipe(to, info)
 	case 0:
 		return c.file(name, to, info)
 	}
@@ -89,6 +91,22 @@ func (c *treeCopy) file(name, to string, info fs.FileInfo) error {
 	}
 	if _, err := io.Copy(f, original); err != nil {
 		return errors.Join(err, f.Close())
+	}
+	return c.finish(f, to, info)
+}
+
+func (c *treeCopy) makePipe(to string, info fs.FileInfo) error {
+	dir, err := openDir(c.to, path.Dir(to))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	if err := syscall.Mknodat(int(dir.Fd()), path.Base(to), syscall.S_IFIFO|0o600, 0); err != nil {
+		return err
+	}
+	f, err := c.to.OpenFile(to, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return err
 	}
 	return c.finish(f, to, info)
 }

@@ -3,6 +3,7 @@ package proc
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -175,7 +176,15 @@ func (k *keeper) halt(ctx context.Context, w want) error {
 			return err
 		}
 	}
-	k.tell(k.describe(p, Stopped, p.Reason))
+	status := k.describe(p, Stopped, p.Reason)
+	if p.Overdue {
+		status.Overdue = true
+		status.Reason = fmt.Sprintf("it was killed, because it had not ended %s after its stop signal", w.stop.Grace)
+		if !k.current().Overdue {
+			k.s.o.Logger.Warn("a process was killed after its grace period", "process", k.ref.String())
+		}
+	}
+	k.tell(status)
 	return nil
 }
 

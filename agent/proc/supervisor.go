@@ -51,6 +51,7 @@ type Status struct {
 	Started    time.Time
 	Ended      time.Time
 	Next       time.Time // while Waiting: the next start
+	Overdue    bool      // while Stopped: it was killed after its grace period, as Reason says
 }
 
 // Options configures a Supervisor. Driver is required.

@@ -188,6 +188,18 @@ func TestSupervisor_NewGenerationReplacesTheOld(t *testing.T) {
 	})
 }
 
+func TestSupervisor_ReportsAKillAfterTheGrace(t *testing.T) {
+	play(t, func(t *testing.T, s *scene) {
+		s.supervise(t, func(p *proc.Supervisor) {
+			p.Keep(spec(1, "stubborn"))
+			check(t, p, proc.Running, 0, "")
+			p.Halt(ref, driver.Stop{Grace: 3 * time.Second})
+			time.Sleep(3 * time.Second)
+			check(t, p, proc.Stopped, 0, "it was killed, because it had not ended 3s after its stop signal")
+		})
+	})
+}
+
 func TestSupervisor_HaltsAndDrops(t *testing.T) {
 	play(t, func(t *testing.T, s *scene) {
 		s.supervise(t, func(p *proc.Supervisor) {

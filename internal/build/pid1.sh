@@ -10,4 +10,4 @@ for arch in amd64 arm64; do
 	chmod 644 "program/muster-init.$arch"
 done
 export LC_ALL=C
-cat protocol.go init/*.go | sha256sum | cut -d' ' -f1 >program/source
+cat policy.go protocol.go stop.go init/*.go | sha256sum | cut -d' ' -f1 >program/source

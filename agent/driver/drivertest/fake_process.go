@@ -138,6 +138,9 @@ func (f *Fake) StopProcess(ctx context.Context, ref driver.ProcessRef, stop driv
 	case <-ctx.Done():
 		return driver.ProcessStatus{}, ctx.Err()
 	case <-timer.C:
+		h.mu.Lock()
+		p.status.Overdue = p.status.Overdue || p.status.State == driver.Running
+		h.mu.Unlock()
 		h.endProcess(p, nil, "", driver.Stopped)
 	}
 	h.mu.Lock()

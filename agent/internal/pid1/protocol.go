@@ -10,10 +10,9 @@ import (
 
 // Paths in an instance.
 const (
-	Dir     = "/run/muster-init"
-	Program = Dir + "/muster-init"
-	// Policy has the capabilities to keep as 8 bytes, then a seccomp filter; both in the byte order of the machine.
-	Policy = Dir + "/policy"
+	Dir        = "/run/muster-init"
+	Program    = Dir + "/muster-init"
+	PolicyFile = Dir + "/policy"
 )
 
 // Setup is the argument with which muster-init applies the policy to itself.
@@ -137,15 +136,4 @@ func ParseOrder(b []byte) (o Order, err error) {
 		return o, errOrder
 	}
 	return o, nil
-}
-
-// StopTarget returns the argument of kill(2) for the stop signal of a process, whose /proc/PID/comm is name. As in
-// Docker, only the process gets it, and ends its children itself. A shell that runs a command line would not, so then
-// its process group gets it.
-func StopTarget(pid int, name string) int {
-	switch strings.TrimSpace(name) {
-	case "sh", "ash", "bash", "dash":
-		return -pid
-	}
-	return pid
 }

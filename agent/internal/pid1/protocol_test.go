@@ -47,7 +47,7 @@ func FuzzParseOrder(f *testing.F) {
 func TestProgram_IsCurrentAndStatic(t *testing.T) {
 	sources, _ := filepath.Glob("init/*.go")
 	sum := sha256.New()
-	for _, path := range append([]string{"protocol.go"}, sources...) {
+	for _, path := range append([]string{"policy.go", "protocol.go", "stop.go"}, sources...) {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)

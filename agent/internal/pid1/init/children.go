@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"os"
-	"strconv"
 	"syscall"
 
 	"github.com/muster-cloud/muster/agent/internal/pid1"
@@ -20,25 +19,37 @@ func (s *server) reap() {
 			continue
 		}
 		if pid <= 0 {
-			return
+			break
 		}
-		c := s.children[pid]
-		if c == nil { // an orphan
-			continue
+		if c := s.children[pid]; c != nil { // else an orphan
+			c.status = &status
+			if c.signalledAlone {
+				_ = syscall.Kill(-pid, syscall.Signal(c.StopSignal))
+			}
 		}
-		delete(s.children, pid)
-		if c == s.speaker {
-			s.speaker = nil
-			redirect(s.consolePipe)
-		}
-		c.output.finish()
-		_, _ = c.conn.Write(pid1.Exit{Status: status, Stopping: s.stopping}.Bytes()) // the supervisor may be gone
-		_ = c.conn.Close()
-		if c.Kind == pid1.Entrypoint && !s.stopping {
-			s.exit(status)
-		}
-		s.exitIfStopped()
 	}
+	for pid, c := range s.children {
+		// At a stop, the rest of its process group gets the grace period too.
+		if c.status != nil && (!s.stopping || c.Kind == pid1.Command || syscall.Kill(-pid, 0) != nil) {
+			delete(s.children, pid)
+			s.reportExit(c)
+		}
+	}
+}
+
+// reportExit tells the supervisor that its process has ended, and ends the instance if that is due.
+func (s *server) reportExit(c *child) {
+	if c == s.speaker {
+		s.speaker = nil
+		redirect(s.consolePipe)
+	}
+	c.output.flush()
+	_, _ = c.conn.Write(pid1.Exit{Status: *c.status, Stopping: s.stopping}.Bytes()) // the supervisor may be gone
+	_ = c.conn.Close()
+	if c.Kind == pid1.Entrypoint && !s.stopping {
+		s.exit(*c.status)
+	}
+	s.exitIfStopped()
 }
 
 // forward passes a signal on to the entrypoint, or to the services if there is none. pid1.Stop stops the
@@ -54,8 +65,9 @@ func (s *server) forward(sig syscall.Signal) {
 	for pid, c := range s.children {
 		switch {
 		case stops && c.Kind != pid1.Command:
-			name, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/comm")
-			_ = syscall.Kill(pid1.StopTarget(pid, string(name)), syscall.Signal(c.StopSignal))
+			target := pid1.StopTarget(pid, syscall.Signal(c.StopSignal))
+			c.signalledAlone = target == pid
+			_ = syscall.Kill(target, syscall.Signal(c.StopSignal))
 		case !stops && c.Kind == to:
 			_ = syscall.Kill(pid, sig)
 		}
@@ -87,7 +99,7 @@ func (s *server) exitIfStopped() {
 
 // exit ends the instance with the status of its entrypoint. The kernel kills the remaining processes.
 func (s *server) exit(status syscall.WaitStatus) {
-	s.console.finish()
+	s.console.flush()
 	if status.Signaled() {
 		os.Exit(128 + int(status.Signal()))
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/binary"
 	"errors"
 	"os"
 	"runtime"
@@ -23,24 +22,35 @@ const (
 // the filter while it has CAP_SYS_ADMIN saves no_new_privs, so that set-user-id programs work as in Docker.
 func confine() error {
 	runtime.LockOSThread()
-	policy, err := os.ReadFile(pid1.Policy)
+	policy, err := readPolicy()
 	if err != nil {
 		return err
 	}
-	if len(policy) < 16 {
-		return errors.New("the policy is damaged")
+	if policy.AppArmor {
+		if err := os.WriteFile("/proc/thread-self/attr/apparmor/exec", []byte("exec "+pid1.Profile), 0); err != nil {
+			return err
+		}
 	}
-	keep, code := binary.NativeEndian.Uint64(policy), policy[8:]
+	code := policy.Filter
 	filter := syscall.SockFprog{Len: uint16(len(code) / 8), Filter: (*syscall.SockFilter)(unsafe.Pointer(&code[0]))}
 	_, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL,
 		syscall.PR_SET_SECCOMP, seccompFilter, uintptr(unsafe.Pointer(&filter)))
 	if errno != 0 {
 		return os.NewSyscallError("filter system calls", errno)
 	}
-	if errno := dropCapabilities(keep); errno != 0 {
+	if errno := dropCapabilities(policy.Own); errno != 0 {
 		return os.NewSyscallError("drop capabilities", errno)
 	}
 	return syscall.Exec(pid1.Program, []string{"muster-init"}, nil)
+}
+
+func readPolicy() (pid1.Policy, error) {
+	text, err := os.ReadFile(pid1.PolicyFile)
+	policy, ok := pid1.ParsePolicy(text)
+	if err == nil && !ok {
+		err = errors.New("the policy is damaged")
+	}
+	return policy, err
 }
 
 func dropCapabilities(keep uint64) syscall.Errno {

@@ -1,17 +1,20 @@
 package main
 
 import (
+	"errors"
+	"io"
 	"os"
+	"sync"
 	"syscall"
-	"time"
 )
 
 // output copies what processes write to a log. They get a pipe and not the file: a program that opens /dev/stdout
 // would truncate the file, or lack the permission.
 type output struct {
-	from *os.File
-	log  int
-	done chan struct{}
+	mu     sync.Mutex // held from a read until its write
+	from   int        // -1: closed
+	log    int
+	buffer []byte
 }
 
 // newOutput takes over the descriptor of a log, and returns the end of the pipe to write to.
@@ -20,30 +23,43 @@ func newOutput(log int) (*output, int, error) {
 	if err := syscall.Pipe2(ends[:], syscall.O_CLOEXEC); err != nil {
 		return nil, -1, err
 	}
-	_ = syscall.SetNonblock(ends[0], true) // so that waiting needs no thread
 	_ = syscall.Fchmod(ends[1], 0o666)
-	o := &output{from: os.NewFile(uintptr(ends[0]), "output"), log: log, done: make(chan struct{})}
-	go o.copy(ends[0]) // finish waits for it
-	return o, ends[1], nil
+	return startOutput(ends[0], log), ends[1], nil
 }
 
-func (o *output) copy(fd int) {
-	defer close(o.done)
-	buffer := make([]byte, 32<<10)
-	for {
-		n, err := o.from.Read(buffer)
-		if err != nil {
-			break
-		}
-		o.write(buffer[:n])
+// startOutput copies until the last writer has closed its end, which may be a child that outlives its parent. Then it
+// closes both descriptors.
+func startOutput(from, log int) *output {
+	_ = syscall.SetNonblock(from, true) // so that waiting needs no thread
+	o := &output{from: from, log: log, buffer: make([]byte, 32<<10)}
+	file := os.NewFile(uintptr(from), "output")
+	raw, _ := file.SyscallConn() // fails only for a nil file
+	go func() {
+		_ = raw.Read(func(uintptr) bool {
+			err := o.copyOnce()
+			for err == nil {
+				err = o.copyOnce()
+			}
+			return !errors.Is(err, syscall.EAGAIN)
+		})
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		o.from = -1
+		_ = file.Close()
+		_ = syscall.Close(log)
+	}()
+	return o
+}
+
+func (o *output) copyOnce() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	n, err := syscall.Read(o.from, o.buffer)
+	if n == 0 {
+		return io.EOF
 	}
-	for range 64 { // more than a pipe holds; an orphan may never stop writing
-		n, _ := syscall.Read(fd, buffer)
-		if n <= 0 {
-			return
-		}
-		o.write(buffer[:n])
-	}
+	o.write(o.buffer[:max(n, 0)])
+	return err
 }
 
 // write drops what a full disk refuses, so that the process continues.
@@ -57,13 +73,11 @@ func (o *output) write(b []byte) {
 	}
 }
 
-// finish copies what has been written so far, and closes the pipe and the log.
-func (o *output) finish() {
-	if o == nil {
-		return
+// flush copies what has been written so far.
+func (o *output) flush() {
+	for range 64 { // more than a pipe holds; an orphan may never stop writing
+		if o == nil || o.copyOnce() != nil {
+			return
+		}
 	}
-	_ = o.from.SetReadDeadline(time.Unix(1, 0))
-	<-o.done
-	_ = o.from.Close()
-	_ = syscall.Close(o.log)
 }

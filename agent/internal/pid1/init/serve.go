@@ -32,6 +32,9 @@ type child struct {
 	pid1.Request
 	conn   *os.File
 	output *output
+
+	signalledAlone bool                // it got its stop signal, and its process group did not
+	status         *syscall.WaitStatus // nil: it runs
 }
 
 // serve returns only if it cannot begin.
@@ -178,7 +181,6 @@ func (s *server) fork(c *child, fds []int) error {
 	attributes := &syscall.ProcAttr{Files: files, Sys: &syscall.SysProcAttr{Setsid: true, Setctty: c.Terminal}}
 	pid, err := syscall.ForkExec("/proc/self/exe", []string{"muster-init", starterArgument}, attributes)
 	if err != nil {
-		c.output.finish()
 		return err
 	}
 	if c.Kind == pid1.Service && s.speaker == nil && s.leading() == pid1.Service {

@@ -151,7 +151,7 @@ func (d *Driver) processRecord(ctx context.Context, at machine) (r serviceRecord
 	p, _ := in.progress() // an error means that it does not run
 	return serviceRecord{
 		Spec: driver.ProcessSpec{ProcessRef: ref}, Leader: p.Leader, HostBoot: owner.HostBoot,
-		Group: owner.Group.Below(processGroup + ref.Name), Aside: owner.aside(),
+		Group: owner.groupFor(processGroup + ref.Name), Aside: owner.aside(),
 	}, damage, nil
 }
 

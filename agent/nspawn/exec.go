@@ -30,7 +30,7 @@ func (d *Driver) Exec(ctx context.Context, spec driver.ExecSpec, streams driver.
 	o := execOrder{
 		order:  order{Command: spec.Command, Env: spec.Env, User: spec.User, Dir: spec.Dir, Kind: pid1.Command},
 		Leader: p.Leader,
-		Group:  r.Group.Below("exec-" + rand.Text()),
+		Group:  r.groupFor("exec-" + rand.Text()),
 		Window: spec.Window,
 	}
 	if spec.Window != nil { // programs on a terminal need TERM

@@ -146,7 +146,7 @@ func TestLimits_EveryType(t *testing.T) {
 				t.Errorf("%d %%: %s is %q, %v, want %s", c.percent, file, text, err, want)
 			}
 			if isV2() { // systemd-nspawn divides the group, and can hand its controllers down
-				dir = filepath.Join(dir, "payload")
+				dir = filepath.Join(dir, "payload/init.scope")
 				text, err := os.ReadFile(filepath.Join(dir, "cgroup.controllers"))
 				if err != nil || !strings.Contains(string(text), "cpu") || !strings.Contains(string(text), "memory") {
 					t.Errorf("%s has the controllers %q, %v", dir, text, err)
@@ -157,6 +157,38 @@ func TestLimits_EveryType(t *testing.T) {
 				t.Errorf("%d %%: %s has the processes %q, %v, want %d among them", c.percent, dir, members, err, m.PID)
 			}
 		}
+	}
+	remove(t, d)
+}
+
+// showLimits prints the limits of memory and CPU in its own cgroup, and at the root of the cgroup namespace.
+const showLimits = `cd /sys/fs/cgroup
+own() { sed -n "s/^[0-9]*:$1://p" /proc/self/cgroup; }
+if [ -e cgroup.controllers ]; then echo $(cat .$(own)/memory.max memory.max .$(own)/cpu.max cpu.max | cut -d' ' -f1)
+else echo $(cat memory$(own memory)/memory.limit_in_bytes memory/memory.limit_in_bytes \
+	cpu$(own 'cpu\(,cpuacct\)*')/cpu.cfs_quota_us cpu/cpu.cfs_quota_us)
+fi`
+
+func TestLimits_AreVisibleToPrograms(t *testing.T) {
+	h := newHost(t)
+	d := h.open()
+	const memory, all = "134217728 134217728", "134217728 134217728 90000 90000"
+	for _, spec := range []driver.Spec{h.spec("tree", ""), h.containerSpec(t, "image")} {
+		spec.Command, spec.Idle = []string{"/bin/sh", "-c", showLimits + "; sleep 600"}, false
+		spec.CPUPercent = 90
+		run(t, d, spec)
+		if got := awaitText(t, "\n", func() string { return h.console(spec.Machine) }); !strings.HasPrefix(got, memory) {
+			t.Errorf("the command of the %s reads %q", spec.Hostname, got)
+		}
+		if got := startAndAwait(t, d, processSpec(spec.Machine, showLimits), "\n"); got != all+"\n" {
+			t.Errorf("a service in the %s reads %q", spec.Hostname, got)
+		}
+		if got := runScript(t, d, spec.Machine, showLimits); got != all {
+			t.Errorf("exec in the %s reads %q", spec.Hostname, got)
+		}
+	}
+	if groups, _ := os.ReadFile("/proc/self/cgroup"); isV2() && strings.Count(string(groups), "\n") != 1 {
+		t.Errorf("the host has gained a hierarchy: %s", groups)
 	}
 	remove(t, d)
 }

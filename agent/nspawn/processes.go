@@ -83,7 +83,7 @@ func (d *Driver) planService(ctx context.Context, spec driver.ProcessSpec) (serv
 	return serviceRecord{
 		Spec:     spec,
 		Leader:   p.Leader,
-		Group:    r.Group.Below(processGroup + spec.Name),
+		Group:    r.groupFor(processGroup + spec.Name),
 		Aside:    r.aside(),
 		HostBoot: r.HostBoot,
 		Volumes:  volumes,
@@ -109,6 +109,9 @@ func (d *Driver) runningMachine(ctx context.Context, name string) (r record, p p
 	}
 	return r, p, errors.Join(err, ctx.Err())
 }
+
+// groupFor returns the group for a service or command in the machine.
+func (r record) groupFor(name string) cgroup.Group { return r.Group.ForProcess(name, r.Limits) }
 
 // aside returns the group for supervisors of processes. It is the group of the machine's supervisor, so that they do
 // not end with the agent's unit, and do not count as part of the payload.

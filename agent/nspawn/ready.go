@@ -43,6 +43,9 @@ func (s *supervisor) limit(leader int) error {
 	if err := s.record.enforce(); err != nil {
 		return err
 	}
+	if err := s.showLimits(); err != nil {
+		return err
+	}
 	s.at(failpoint.SuperviseLimited)
 	now, err := s.inGroup(leader)
 	if err != nil {
@@ -52,6 +55,15 @@ func (s *supervisor) limit(leader int) error {
 	err = s.setProgress(s.progress)
 	s.at(failpoint.SuperviseLeader)
 	return err
+}
+
+// showLimits makes the limits visible in the machine.
+func (s *supervisor) showLimits() error {
+	r := s.record
+	if err := r.Group.LimitPayload(r.Limits); err != nil || r.Boot { // systemd divides its group itself
+		return err
+	}
+	return r.Group.DividePayload(r.Limits)
 }
 
 // inGroup identifies the leader and checks that it is in the machine's cgroup. A process that ends leaves its cgroup a
@@ -103,6 +115,11 @@ func (r record) enforce() error {
 // settle checks whether the payload runs. systemd-nspawn reports READY before it executes the payload, so an error in
 // that follows later.
 func (s *supervisor) settle() error {
+	if s.frozen {
+		released, err := s.record.Group.ReleasePayload(s.record.Limits)
+		s.frozen = !released
+		return err
+	}
 	if !s.result.ready || s.result.running {
 		return nil
 	}

@@ -43,6 +43,7 @@ type supervisor struct {
 	ready    *os.File  // pipe to the launching agent
 
 	entrypoint *initChild // nil: muster-init has started none for this supervisor
+	frozen     bool       // the machine waits until its cgroup shows its limits
 }
 
 // Shim is the hidden command `muster shim VERB DIR`: the supervisor of a machine, or of a process in one. It returns
@@ -202,6 +203,15 @@ func (s *supervisor) start() error {
 		}
 		defer listener.Close()
 		s.cmd.Stdin, s.cmd.Env = listener, append(s.cmd.Env, "SYSTEMD_NSPAWN_TMPFS_TMP=0") // /tmp is the image's
+	}
+	if s.record.Group.V2 && !s.record.Boot { // for an image without systemd, the default is a v1 hierarchy
+		s.cmd.Env = append(s.cmd.Env, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1")
+		s.frozen = s.record.Init == nil
+	}
+	if s.frozen {
+		if err := s.record.Group.HoldPayload(); err != nil {
+			return err
+		}
 	}
 	if err := s.startInGroup(); err != nil {
 		return fmt.Errorf("start systemd-nspawn: %w", err)

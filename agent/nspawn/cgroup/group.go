@@ -23,6 +23,8 @@ type Group struct {
 	// Inner is set for a group inside that of a machine. Create then fails if the machine's group is gone, instead of
 	// bringing it back for good.
 	Inner bool `json:"inner,omitempty"`
+	// Limits are set by Create, unless they are zero.
+	Limits Limits `json:"limits,omitzero"`
 }
 
 // all returns the directories without duplicates: v1 controllers may share a hierarchy.
@@ -50,10 +52,15 @@ func (g Group) Create() error {
 			return fmt.Errorf("create cgroup: %w", err)
 		}
 	}
-	if !g.V2 {
+	if g.V2 {
+		if err := g.delegate(); err != nil {
+			return err
+		}
+	}
+	if g.Limits == (Limits{}) {
 		return nil
 	}
-	return g.delegate()
+	return errors.Join(g.LimitSpace(g.Limits), g.LimitCPU(g.Limits))
 }
 
 // delegate enables the controllers for the group, level by level from Base.

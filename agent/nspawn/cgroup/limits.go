@@ -109,7 +109,7 @@ func (g Group) OutOfMemory() bool {
 }
 
 // MemoryKills counts how often the kernel killed processes of the group for lack of memory. The keys are the names of
-// groups directly inside this one for which below returns true. All other kills count for the key "". Groups without
+// groups of ForProcess for which below returns true. All other kills count for the key "". Groups without
 // kills are left out.
 func (g Group) MemoryKills(below func(name string) bool) map[string]int {
 	top, file := g.Dirs["memory"], "memory.oom_control" // on v1, each group counts only its own kills
@@ -121,7 +121,7 @@ func (g Group) MemoryKills(below func(name string) bool) map[string]int {
 	for _, dir := range dirs {
 		if n := counter(filepath.Join(dir, file), "oom_kill"); n > 0 {
 			rel, _ := filepath.Rel(top, dir) // cannot fail: dir is below top
-			name, _, _ := strings.Cut(rel, string(filepath.Separator))
+			name, _, _ := strings.Cut(strings.TrimPrefix(rel, payloadGroup+"/"), string(filepath.Separator))
 			if !below(name) {
 				name = ""
 			}

@@ -13,13 +13,48 @@ const MaxStopGrace = time.Hour
 type Runtime struct {
 	// StopGrace is the time between the stop signal and the kill; nil: the agent's --stop-grace.
 	StopGrace *time.Duration `json:"stopGrace,omitzero" feature:"stop-grace"`
+	// Init says whether muster-init is process 1. If false, the program is. The default is true, except for images
+	// with s6-overlay.
+	Init *bool `json:"init,omitzero" feature:"container-settings" of:"instance"`
+	// ReadOnly says whether the root file system is read-only.
+	ReadOnly *bool `json:"readOnly,omitzero" feature:"container-settings" of:"instance"`
+	// Tmpfs lists file systems in memory, as PATH[:OPTION,...].
+	Tmpfs []string `json:"tmpfs,omitzero" feature:"container-settings" of:"instance"`
+	// ShmSizeMB is the size of /dev/shm in MiB. The default is half of the memory.
+	ShmSizeMB *int `json:"shmSizeMb,omitzero" feature:"container-settings" of:"instance"`
+	// Devices lists devices of the node, as HOST_PATH[:PATH]. Its agent has to allow the host path.
+	Devices []string `json:"devices,omitzero" feature:"container-settings" of:"instance"`
+	// CapDrop lists default capabilities to drop, or ALL. Added capabilities remain.
+	CapDrop []string `json:"capDrop,omitzero" feature:"container-settings" of:"instance"`
+	// NoNewPrivileges says whether set-user-id bits and file capabilities are ignored.
+	NoNewPrivileges *bool `json:"noNewPrivileges,omitzero" feature:"container-settings" of:"instance"`
+	// GroupAdd lists additional groups of the user, by name or number.
+	GroupAdd []string `json:"groupAdd,omitzero" feature:"container-settings" of:"instance"`
+	// PidsLimit is the limit of processes and threads, from 8 to 1000000. The default is 4096.
+	PidsLimit *int `json:"pidsLimit,omitzero" feature:"container-settings" of:"instance"`
+	// Ulimits lists resource limits, as NAME=SOFT[:HARD]; -1 means no limit.
+	Ulimits []string `json:"ulimits,omitzero" feature:"container-settings" of:"instance"`
+	// Sysctls lists kernel parameters that an instance has for itself, as NAME=VALUE.
+	Sysctls []string `json:"sysctls,omitzero" feature:"container-settings" of:"instance"`
+	// TTY says whether the program runs on a terminal.
+	TTY *bool `json:"tty,omitzero" feature:"container-settings" of:"instance"`
+	// Hostname is the host name. The default is the name of the instance.
+	Hostname *string `json:"hostname,omitzero" feature:"container-settings" of:"instance"`
+	// ExtraHosts lists lines for /etc/hosts, as NAME:ADDRESS. The address host-gateway stands for the node.
+	ExtraHosts []string `json:"extraHosts,omitzero" feature:"container-settings" of:"instance"`
+	// DNS lists addresses of name servers, in place of the node's.
+	DNS []string `json:"dns,omitzero" feature:"container-settings" of:"instance"`
+	// DNSSearch lists search domains, in place of the node's.
+	DNSSearch []string `json:"dnsSearch,omitzero" feature:"container-settings" of:"instance"`
+	// DNSOptions lists options of /etc/resolv.conf, in place of the node's.
+	DNSOptions []string `json:"dnsOptions,omitzero" feature:"container-settings" of:"instance"`
 }
 
 func (r Runtime) validate() error {
 	if d := r.StopGrace; d != nil && (*d < 0 || *d > MaxStopGrace) {
 		return InvalidField("runtime.stopGrace", "%s is not between 0s and %s", *d, MaxStopGrace)
 	}
-	return nil
+	return first(r.validateValues(), r.validateLists())
 }
 
 // StopGraceOr returns StopGrace, or fallback if it is not set.

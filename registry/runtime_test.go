@@ -11,7 +11,19 @@ import (
 )
 
 // runtimeExamples has values for the fields of model.Runtime that do not accept those of fillValue.
-var runtimeExamples = model.Runtime{}
+var runtimeExamples = model.Runtime{
+	Init:       new(false),
+	Tmpfs:      []string{"/tmp:size=64m"},
+	Devices:    []string{"/dev/net/tun"},
+	CapDrop:    []string{"ALL"},
+	GroupAdd:   []string{"video"},
+	Ulimits:    []string{"nofile=1024:4096"},
+	Sysctls:    []string{"net.core.somaxconn=1024"},
+	ExtraHosts: []string{"db:10.0.0.5"},
+	DNS:        []string{"10.0.0.53"},
+	DNSSearch:  []string{"example.org"},
+	DNSOptions: []string{"ndots:2"},
+}
 
 // fillValue sets a value, and everything in it, to something other than zero.
 func fillValue(v reflect.Value) {
@@ -81,6 +93,7 @@ func TestRuntime_EachFieldReachesTheAgent(t *testing.T) {
 		register := func(features []string) {
 			in := nodeInput("a", 4, 4096)
 			in.Features = features
+			in.HostPaths = []string{"/dev/net"}
 			if a.node != nil {
 				in.UID = &a.node.UID
 			}

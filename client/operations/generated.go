@@ -9759,6 +9759,23 @@ fragment Release on Release {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 `
 
@@ -9900,6 +9917,23 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 fragment Evidence on Evidence {
 	reason
@@ -10444,6 +10478,23 @@ fragment Release on Release {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 `
 
@@ -10586,6 +10637,23 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 fragment Evidence on Evidence {
 	reason
@@ -12840,6 +12908,23 @@ fragment PageInfo on PageInfo {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 fragment Evidence on Evidence {
 	reason
@@ -13814,6 +13899,23 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 `
 
@@ -14482,6 +14584,23 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 fragment Evidence on Evidence {
 	reason
@@ -14954,6 +15073,23 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 fragment Evidence on Evidence {
 	reason
@@ -15199,6 +15335,23 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 fragment Evidence on Evidence {
 	reason
@@ -15400,6 +15553,23 @@ fragment Release on Release {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 `
 
@@ -15631,6 +15801,23 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 fragment Evidence on Evidence {
 	reason
@@ -16172,6 +16359,23 @@ fragment Release on Release {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 `
 
@@ -16670,6 +16874,23 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 fragment Evidence on Evidence {
 	reason
@@ -17071,6 +17292,23 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 fragment Evidence on Evidence {
 	reason
@@ -17370,6 +17608,23 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 fragment Evidence on Evidence {
 	reason
@@ -18218,6 +18473,23 @@ fragment Evidence on Evidence {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 `
 
@@ -18742,6 +19014,23 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	init
+	readOnly
+	tmpfs
+	shmSizeMb
+	devices
+	capDrop
+	noNewPrivileges
+	groupAdd
+	pidsLimit
+	ulimits
+	sysctls
+	tty
+	hostname
+	extraHosts
+	dns
+	dnsSearch
+	dnsOptions
 }
 fragment Evidence on Evidence {
 	reason

@@ -1280,7 +1280,24 @@ type ComplexityRoot struct {
 	}
 
 	Runtime struct {
-		StopGrace func(childComplexity int) int
+		CapDrop         func(childComplexity int) int
+		DNS             func(childComplexity int) int
+		DNSOptions      func(childComplexity int) int
+		DNSSearch       func(childComplexity int) int
+		Devices         func(childComplexity int) int
+		ExtraHosts      func(childComplexity int) int
+		GroupAdd        func(childComplexity int) int
+		Hostname        func(childComplexity int) int
+		Init            func(childComplexity int) int
+		NoNewPrivileges func(childComplexity int) int
+		PidsLimit       func(childComplexity int) int
+		ReadOnly        func(childComplexity int) int
+		ShmSizeMB       func(childComplexity int) int
+		StopGrace       func(childComplexity int) int
+		Sysctls         func(childComplexity int) int
+		TTY             func(childComplexity int) int
+		Tmpfs           func(childComplexity int) int
+		Ulimits         func(childComplexity int) int
 	}
 
 	ScaleAppPayload struct {
@@ -7562,12 +7579,114 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RotateCertificateAuthorityPayload.Revision(childComplexity), true
 
+	case "Runtime.capDrop":
+		if e.ComplexityRoot.Runtime.CapDrop == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.CapDrop(childComplexity), true
+	case "Runtime.dns":
+		if e.ComplexityRoot.Runtime.DNS == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.DNS(childComplexity), true
+	case "Runtime.dnsOptions":
+		if e.ComplexityRoot.Runtime.DNSOptions == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.DNSOptions(childComplexity), true
+	case "Runtime.dnsSearch":
+		if e.ComplexityRoot.Runtime.DNSSearch == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.DNSSearch(childComplexity), true
+	case "Runtime.devices":
+		if e.ComplexityRoot.Runtime.Devices == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.Devices(childComplexity), true
+	case "Runtime.extraHosts":
+		if e.ComplexityRoot.Runtime.ExtraHosts == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.ExtraHosts(childComplexity), true
+	case "Runtime.groupAdd":
+		if e.ComplexityRoot.Runtime.GroupAdd == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.GroupAdd(childComplexity), true
+	case "Runtime.hostname":
+		if e.ComplexityRoot.Runtime.Hostname == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.Hostname(childComplexity), true
+	case "Runtime.init":
+		if e.ComplexityRoot.Runtime.Init == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.Init(childComplexity), true
+	case "Runtime.noNewPrivileges":
+		if e.ComplexityRoot.Runtime.NoNewPrivileges == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.NoNewPrivileges(childComplexity), true
+	case "Runtime.pidsLimit":
+		if e.ComplexityRoot.Runtime.PidsLimit == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.PidsLimit(childComplexity), true
+	case "Runtime.readOnly":
+		if e.ComplexityRoot.Runtime.ReadOnly == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.ReadOnly(childComplexity), true
+	case "Runtime.shmSizeMb":
+		if e.ComplexityRoot.Runtime.ShmSizeMB == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.ShmSizeMB(childComplexity), true
 	case "Runtime.stopGrace":
 		if e.ComplexityRoot.Runtime.StopGrace == nil {
 			break
 		}
 
 		return e.ComplexityRoot.Runtime.StopGrace(childComplexity), true
+	case "Runtime.sysctls":
+		if e.ComplexityRoot.Runtime.Sysctls == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.Sysctls(childComplexity), true
+	case "Runtime.tty":
+		if e.ComplexityRoot.Runtime.TTY == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.TTY(childComplexity), true
+	case "Runtime.tmpfs":
+		if e.ComplexityRoot.Runtime.Tmpfs == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.Tmpfs(childComplexity), true
+	case "Runtime.ulimits":
+		if e.ComplexityRoot.Runtime.Ulimits == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.Ulimits(childComplexity), true
 
 	case "ScaleAppPayload.app":
 		if e.ComplexityRoot.ScaleAppPayload.App == nil {
@@ -11950,12 +12069,80 @@ input RestartPolicyInput {
 type Runtime {
   "The time between the stop signal and the kill."
   stopGrace: Duration
+  "Whether muster-init is process 1. If false, the program is. The default is true, except for images with s6-overlay."
+  init: Boolean
+  "Whether the root file system is read-only."
+  readOnly: Boolean
+  "File systems in memory, as PATH[:OPTION,...]."
+  tmpfs: [String!]
+  "The size of /dev/shm in MiB. The default is half of the memory."
+  shmSizeMb: Int
+  "Devices of the node, as HOST_PATH[:PATH]. Its agent has to allow the host path."
+  devices: [String!]
+  "Default capabilities to drop, or ALL. Added capabilities remain."
+  capDrop: [String!]
+  "Whether set-user-id bits and file capabilities are ignored."
+  noNewPrivileges: Boolean
+  "Additional groups of the user, by name or number."
+  groupAdd: [String!]
+  "The limit of processes and threads, from 8 to 1000000. The default is 4096."
+  pidsLimit: Int
+  "Resource limits, as NAME=SOFT[:HARD]; -1 means no limit."
+  ulimits: [String!]
+  "Kernel parameters that an instance has for itself, as NAME=VALUE."
+  sysctls: [String!]
+  "Whether the program runs on a terminal."
+  tty: Boolean
+  "The host name. The default is the name of the instance."
+  hostname: String
+  "Lines for /etc/hosts, as NAME:ADDRESS. The address host-gateway stands for the node."
+  extraHosts: [String!]
+  "Addresses of name servers, in place of the node's."
+  dns: [String!]
+  "Search domains, in place of the node's."
+  dnsSearch: [String!]
+  "Options of /etc/resolv.conf, in place of the node's."
+  dnsOptions: [String!]
 }
 
 "Settings of a service or an app that its node applies. A node whose agent is too old for a field is not chosen."
 input RuntimeInput {
   "The time between the stop signal and the kill, up to 1h. The default is the agent's --stop-grace (10s)."
   stopGrace: Duration
+  "Whether muster-init is process 1. If false, the program is. The default is true, except for images with s6-overlay."
+  init: Boolean
+  "Whether the root file system is read-only."
+  readOnly: Boolean
+  "File systems in memory, as PATH[:OPTION,...]."
+  tmpfs: [String!]
+  "The size of /dev/shm in MiB. The default is half of the memory."
+  shmSizeMb: Int
+  "Devices of the node, as HOST_PATH[:PATH]. Its agent has to allow the host path."
+  devices: [String!]
+  "Default capabilities to drop, or ALL. Added capabilities remain."
+  capDrop: [String!]
+  "Whether set-user-id bits and file capabilities are ignored."
+  noNewPrivileges: Boolean
+  "Additional groups of the user, by name or number."
+  groupAdd: [String!]
+  "The limit of processes and threads, from 8 to 1000000. The default is 4096."
+  pidsLimit: Int
+  "Resource limits, as NAME=SOFT[:HARD]; -1 means no limit."
+  ulimits: [String!]
+  "Kernel parameters that an instance has for itself, as NAME=VALUE."
+  sysctls: [String!]
+  "Whether the program runs on a terminal."
+  tty: Boolean
+  "The host name. The default is the name of the instance."
+  hostname: String
+  "Lines for /etc/hosts, as NAME:ADDRESS. The address host-gateway stands for the node."
+  extraHosts: [String!]
+  "Addresses of name servers, in place of the node's."
+  dns: [String!]
+  "Search domains, in place of the node's."
+  dnsSearch: [String!]
+  "Options of /etc/resolv.conf, in place of the node's."
+  dnsOptions: [String!]
 }
 
 "An entry that a service has in the discovery feed while it is stable."
@@ -17701,6 +17888,40 @@ func (ec *executionContext) childFields_Runtime(ctx context.Context, field graph
 	switch field.Name {
 	case "stopGrace":
 		return ec.fieldContext_Runtime_stopGrace(ctx, field)
+	case "init":
+		return ec.fieldContext_Runtime_init(ctx, field)
+	case "readOnly":
+		return ec.fieldContext_Runtime_readOnly(ctx, field)
+	case "tmpfs":
+		return ec.fieldContext_Runtime_tmpfs(ctx, field)
+	case "shmSizeMb":
+		return ec.fieldContext_Runtime_shmSizeMb(ctx, field)
+	case "devices":
+		return ec.fieldContext_Runtime_devices(ctx, field)
+	case "capDrop":
+		return ec.fieldContext_Runtime_capDrop(ctx, field)
+	case "noNewPrivileges":
+		return ec.fieldContext_Runtime_noNewPrivileges(ctx, field)
+	case "groupAdd":
+		return ec.fieldContext_Runtime_groupAdd(ctx, field)
+	case "pidsLimit":
+		return ec.fieldContext_Runtime_pidsLimit(ctx, field)
+	case "ulimits":
+		return ec.fieldContext_Runtime_ulimits(ctx, field)
+	case "sysctls":
+		return ec.fieldContext_Runtime_sysctls(ctx, field)
+	case "tty":
+		return ec.fieldContext_Runtime_tty(ctx, field)
+	case "hostname":
+		return ec.fieldContext_Runtime_hostname(ctx, field)
+	case "extraHosts":
+		return ec.fieldContext_Runtime_extraHosts(ctx, field)
+	case "dns":
+		return ec.fieldContext_Runtime_dns(ctx, field)
+	case "dnsSearch":
+		return ec.fieldContext_Runtime_dnsSearch(ctx, field)
+	case "dnsOptions":
+		return ec.fieldContext_Runtime_dnsOptions(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Runtime", field.Name)
 }
@@ -46398,6 +46619,414 @@ func (ec *executionContext) fieldContext_Runtime_stopGrace(_ context.Context, fi
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Duration")
 }
 
+func (ec *executionContext) _Runtime_init(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_init(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Init, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *bool) graphql.Marshaler {
+			return ec.marshalOBoolean2ᚖbool(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_init(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Runtime_readOnly(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_readOnly(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ReadOnly, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *bool) graphql.Marshaler {
+			return ec.marshalOBoolean2ᚖbool(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_readOnly(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Runtime_tmpfs(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_tmpfs(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Tmpfs, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_tmpfs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
+func (ec *executionContext) _Runtime_shmSizeMb(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_shmSizeMb(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ShmSizeMB, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
+			return ec.marshalOInt2ᚖint(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_shmSizeMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Runtime_devices(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_devices(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Devices, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_devices(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
+func (ec *executionContext) _Runtime_capDrop(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_capDrop(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.CapDrop, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_capDrop(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
+func (ec *executionContext) _Runtime_noNewPrivileges(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_noNewPrivileges(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.NoNewPrivileges, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *bool) graphql.Marshaler {
+			return ec.marshalOBoolean2ᚖbool(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_noNewPrivileges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Runtime_groupAdd(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_groupAdd(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.GroupAdd, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_groupAdd(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
+func (ec *executionContext) _Runtime_pidsLimit(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_pidsLimit(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.PidsLimit, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
+			return ec.marshalOInt2ᚖint(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_pidsLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Int")
+}
+
+func (ec *executionContext) _Runtime_ulimits(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_ulimits(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Ulimits, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_ulimits(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
+func (ec *executionContext) _Runtime_sysctls(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_sysctls(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Sysctls, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_sysctls(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
+func (ec *executionContext) _Runtime_tty(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_tty(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.TTY, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *bool) graphql.Marshaler {
+			return ec.marshalOBoolean2ᚖbool(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_tty(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _Runtime_hostname(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_hostname(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Hostname, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *string) graphql.Marshaler {
+			return ec.marshalOString2ᚖstring(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_hostname(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
+func (ec *executionContext) _Runtime_extraHosts(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_extraHosts(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ExtraHosts, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_extraHosts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
+func (ec *executionContext) _Runtime_dns(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_dns(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.DNS, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_dns(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
+func (ec *executionContext) _Runtime_dnsSearch(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_dnsSearch(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.DNSSearch, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_dnsSearch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
+func (ec *executionContext) _Runtime_dnsOptions(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_dnsOptions(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.DNSOptions, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []string) graphql.Marshaler {
+			return ec.marshalOString2ᚕstringᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_dnsOptions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
 func (ec *executionContext) _ScaleAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *ScaleAppPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -61116,7 +61745,7 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"stopGrace"}
+	fieldsInOrder := [...]string{"stopGrace", "init", "readOnly", "tmpfs", "shmSizeMb", "devices", "capDrop", "noNewPrivileges", "groupAdd", "pidsLimit", "ulimits", "sysctls", "tty", "hostname", "extraHosts", "dns", "dnsSearch", "dnsOptions"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -61130,6 +61759,125 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 				return it, err
 			}
 			it.StopGrace = data
+		case "init":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("init"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Init = data
+		case "readOnly":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("readOnly"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ReadOnly = data
+		case "tmpfs":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("tmpfs"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Tmpfs = data
+		case "shmSizeMb":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("shmSizeMb"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ShmSizeMB = data
+		case "devices":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("devices"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Devices = data
+		case "capDrop":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("capDrop"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.CapDrop = data
+		case "noNewPrivileges":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("noNewPrivileges"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.NoNewPrivileges = data
+		case "groupAdd":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("groupAdd"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.GroupAdd = data
+		case "pidsLimit":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("pidsLimit"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.PidsLimit = data
+		case "ulimits":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("ulimits"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Ulimits = data
+		case "sysctls":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("sysctls"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Sysctls = data
+		case "tty":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("tty"))
+			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.TTY = data
+		case "hostname":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("hostname"))
+			data, err := ec.unmarshalOString2ᚖstring(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Hostname = data
+		case "extraHosts":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("extraHosts"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ExtraHosts = data
+		case "dns":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("dns"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.DNS = data
+		case "dnsSearch":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("dnsSearch"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.DNSSearch = data
+		case "dnsOptions":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("dnsOptions"))
+			data, err := ec.unmarshalOString2ᚕstringᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.DNSOptions = data
 		}
 	}
 	return it, nil
@@ -70585,6 +71333,91 @@ func (ec *executionContext) _Runtime(ctx context.Context, sel ast.SelectionSet, 
 			out.Values[i] = graphql.MarshalString("Runtime")
 		case "stopGrace":
 			out.Values[i] = ec._Runtime_stopGrace(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "init":
+			out.Values[i] = ec._Runtime_init(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "readOnly":
+			out.Values[i] = ec._Runtime_readOnly(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "tmpfs":
+			out.Values[i] = ec._Runtime_tmpfs(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "shmSizeMb":
+			out.Values[i] = ec._Runtime_shmSizeMb(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "devices":
+			out.Values[i] = ec._Runtime_devices(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "capDrop":
+			out.Values[i] = ec._Runtime_capDrop(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "noNewPrivileges":
+			out.Values[i] = ec._Runtime_noNewPrivileges(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "groupAdd":
+			out.Values[i] = ec._Runtime_groupAdd(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "pidsLimit":
+			out.Values[i] = ec._Runtime_pidsLimit(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "ulimits":
+			out.Values[i] = ec._Runtime_ulimits(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "sysctls":
+			out.Values[i] = ec._Runtime_sysctls(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "tty":
+			out.Values[i] = ec._Runtime_tty(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "hostname":
+			out.Values[i] = ec._Runtime_hostname(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "extraHosts":
+			out.Values[i] = ec._Runtime_extraHosts(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "dns":
+			out.Values[i] = ec._Runtime_dns(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "dnsSearch":
+			out.Values[i] = ec._Runtime_dnsSearch(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "dnsOptions":
+			out.Values[i] = ec._Runtime_dnsOptions(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}

@@ -130,7 +130,9 @@ func (a *Agent) lookAgain(ctx context.Context) {
 
 // choose returns the steps that are due. drain is the time until the next machine has drained; 0: none drains. settled
 // reports whether fewer machines have to be started again than before.
-func (a *Agent) choose(machines []driver.Status, wasBusy map[string]step) (due map[string]step, drain time.Duration, settled bool) {
+func (a *Agent) choose(
+	machines []driver.Status, wasBusy map[string]step,
+) (due map[string]step, drain time.Duration, settled bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	due = map[string]step{}
@@ -309,6 +311,7 @@ func specOf(s step) (driver.Spec, error) {
 		Command: w.Command, Env: w.Env, CPUPercent: w.CPULimit, MemoryMB: w.MemLimitMB,
 		Volumes: w.Volumes, DiskLimitMB: w.DiskLimitMB,
 		Entrypoint: w.Entrypoint, Idle: w.Idle, Capabilities: w.Capabilities, Lease: w.Lease,
+		Runtime: w.Runtime,
 	}
 	if spec.Hostname == "" {
 		spec.Hostname = string(w.ID)

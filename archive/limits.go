@@ -61,7 +61,11 @@ func (l Limits) bombs(unpacked, packed int64) bool {
 
 // bomb returns the error for an archive that exceeds the ratio.
 func (l Limits) bomb() error {
-	return &Refused{Large: true, Why: fmt.Sprintf("unpacks to more than %d times its size, as a decompression bomb does: leave out sparse files%s", l.Ratio, l.raise("ratio"))}
+	return &Refused{
+		Large: true,
+		Why: fmt.Sprintf("unpacks to more than %d times its size, as a decompression bomb does: "+
+			"leave out sparse files%s", l.Ratio, l.raise("ratio")),
+	}
 }
 
 // Refused is the error for an archive that is invalid or too large.

@@ -163,7 +163,12 @@ func (r *reader) check(h *tar.Header) (entry *tar.Header, err error) {
 		return nil, err
 	}
 	if len(r.tree) > r.limits.Entries { // counts parent directories that have no entry too
-		return nil, &Refused{Entry: h.Name, Large: true, Why: fmt.Sprintf("exceeds the limit of %d entries: leave some out%s", r.limits.Entries, r.limits.raise("entries"))}
+		return nil, &Refused{
+			Entry: h.Name,
+			Large: true,
+			Why: fmt.Sprintf("exceeds the limit of %d entries: leave some out%s", r.limits.Entries,
+				r.limits.raise("entries")),
+		}
 	}
 	if entry == nil {
 		return nil, nil
@@ -174,7 +179,12 @@ func (r *reader) check(h *tar.Header) (entry *tar.Header, err error) {
 	}
 	if h.Typeflag == tar.TypeReg {
 		if r.sum.Unpacked += h.Size; h.Size < 0 || r.sum.Unpacked > r.limits.Unpacked || r.sum.Unpacked < 0 {
-			return nil, &Refused{Entry: h.Name, Large: true, Why: fmt.Sprintf("has %d bytes and makes the archive larger than %d bytes: leave it out%s", h.Size, r.limits.Unpacked, r.limits.raise("size"))}
+			return nil, &Refused{
+				Entry: h.Name,
+				Large: true,
+				Why: fmt.Sprintf("has %d bytes and makes the archive larger than %d bytes: leave it out%s", h.Size,
+					r.limits.Unpacked, r.limits.raise("size")),
+			}
 		}
 	}
 	if entry.Name == "usr/lib/systemd/systemd" || entry.Name == "lib/systemd/systemd" {

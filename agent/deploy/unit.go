@@ -86,7 +86,14 @@ type unit struct {
 
 func newUnit(m *Manager, id model.ServiceID) *unit {
 	looked := make(chan struct{})
-	return &unit{m: m, id: id, woken: make(chan struct{}, 1), looked: looked, look: sync.OnceFunc(func() { close(looked) }), since: time.Now()}
+	return &unit{
+		m:      m,
+		id:     id,
+		woken:  make(chan struct{}, 1),
+		looked: looked,
+		look:   sync.OnceFunc(func() { close(looked) }),
+		since:  time.Now(),
+	}
 }
 
 func (u *unit) nudge() {
@@ -160,14 +167,22 @@ func (u *unit) pass(ctx context.Context, w wanted) time.Duration {
 		u.withdraw()
 		u.leave()
 		u.deployed, u.failed, u.down, u.mending = 0, 0, false, u.mending || u.lastPID != 0
-		u.tell(w, model.ServiceReportInput{Status: model.ServicePending, Reason: "its instance does not run", Health: model.HealthBad})
+		u.tell(w, model.ServiceReportInput{
+			Status: model.ServicePending,
+			Reason: "its instance does not run",
+			Health: model.HealthBad,
+		})
 		return 0
 	case s.Announced:
 		u.adopted = true // its process was started by something other than muster
 		u.expose(ctx, w, time.Time{})
 		return u.tellRunning(w, proc.Status{State: proc.Running})
 	case u.m.processes == nil:
-		u.tell(w, model.ServiceReportInput{Status: model.ServiceFailed, Health: model.HealthBad, Reason: "this node cannot run services"})
+		u.tell(w, model.ServiceReportInput{
+			Status: model.ServiceFailed,
+			Health: model.HealthBad,
+			Reason: "this node cannot run services",
+		})
 		return 0
 	case s.Ended || u.failed == s.Generation:
 		return 0
@@ -239,6 +254,9 @@ func (u *unit) halt(w wanted) time.Duration {
 	if status.State == proc.Stopped {
 		r.Status = model.ServiceStopped
 	}
+	if status.Overdue {
+		r.Reason = status.Reason
+	}
 	u.tell(w, r)
 	return 0
 }
@@ -284,7 +302,11 @@ func (u *unit) keep(ctx context.Context, w wanted) time.Duration {
 			u.failed = s.Generation
 			u.withdraw()
 			u.end(w) // a process that still runs belongs to an earlier generation
-			u.tell(w, model.ServiceReportInput{Status: model.ServiceFailed, Health: model.HealthBad, Reason: model.Printable(err.Error(), model.MaxReasonBytes)})
+			u.tell(w, model.ServiceReportInput{
+				Status: model.ServiceFailed,
+				Health: model.HealthBad,
+				Reason: model.Printable(err.Error(), model.MaxReasonBytes),
+			})
 			return 0
 		}
 		u.deployed = s.Generation
@@ -314,7 +336,12 @@ func (u *unit) keep(ctx context.Context, w wanted) time.Duration {
 
 // ofProcess returns the report of a service whose process does not run.
 func ofProcess(p proc.Status) model.ServiceReportInput {
-	r := model.ServiceReportInput{Reason: p.Reason, Restarts: p.Restarts, ExitCode: p.ExitCode, Health: model.HealthUnknown}
+	r := model.ServiceReportInput{
+		Reason:   p.Reason,
+		Restarts: p.Restarts,
+		ExitCode: p.ExitCode,
+		Health:   model.HealthUnknown,
+	}
 	switch p.State {
 	case proc.Waiting:
 		r.Status, r.Health = model.ServiceRestarting, model.HealthBad
@@ -347,7 +374,13 @@ func (u *unit) spec(w wanted) proc.Spec {
 	if s.DeployURL != "" && len(p.Command) == 0 {
 		p.Command = []string{path.Join(driver.ArtifactsDir, string(s.ID), fileName(s.DeployURL))}
 	}
-	return proc.Spec{ProcessSpec: p, Generation: s.Generation, Artifact: u.artifact(), Restart: s.Restart, Stop: u.stopOf(w)}
+	return proc.Spec{
+		ProcessSpec: p,
+		Generation:  s.Generation,
+		Artifact:    u.artifact(),
+		Restart:     s.Restart,
+		Stop:        u.stopOf(w),
+	}
 }
 
 // tell stores the report. It calls Changed if the report or the status of a check differs from the last one.
@@ -382,7 +415,12 @@ func (u *unit) report(machine string) (model.ServiceReportInput, bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if s := u.want.service; s != nil && s.Desired == model.WantTerminated && !u.gone && u.want.machine == machine {
-		return model.ServiceReportInput{ID: u.id, Generation: s.Generation, Status: model.ServiceRemoving, Health: model.HealthUnknown}, true
+		return model.ServiceReportInput{
+			ID:         u.id,
+			Generation: s.Generation,
+			Status:     model.ServiceRemoving,
+			Health:     model.HealthUnknown,
+		}, true
 	}
 	if !u.known || u.machine != machine {
 		return model.ServiceReportInput{}, false

@@ -58,6 +58,8 @@ type Spec struct {
 	Capabilities []string `json:"capabilities,omitempty"`
 	// Lease is the length of its lease; 0: it has none. Only drivers with the ability Leases support it.
 	Lease time.Duration `json:"lease,omitempty"`
+	// Runtime has the settings of containers. They apply to all processes of the machine.
+	Runtime model.Runtime `json:"runtime,omitzero"`
 }
 
 // Status describes a machine and its state.

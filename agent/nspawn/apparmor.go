@@ -9,8 +9,8 @@ import (
 	"github.com/muster-cloud/muster/agent/internal/pid1"
 )
 
-// appArmorProfile allows everything, and is inherited by all programs. Without a profile, AppArmor would attach those of
-// the node to programs of an image that have the same path.
+// appArmorProfile allows everything, and is inherited by all programs. Without a profile, AppArmor would attach those
+// of the node to programs of an image that have the same path.
 const appArmorProfile = "profile " + pid1.Profile + ` flags=(attach_disconnected,mediate_deleted) {
 	capability, file, network, unix, dbus, signal, ptrace, mount, remount, umount, pivot_root,
 }
@@ -30,7 +30,8 @@ func loadAppArmorProfile() bool {
 	parser.Stdin = strings.NewReader(appArmorProfile)
 	out, err := parser.CombinedOutput()
 	if err != nil && len(loaded) > 0 {
-		fmt.Fprintf(os.Stderr, "the node's AppArmor profiles apply in the instance: apparmor_parser: %v: %s\n", err, out)
+		fmt.Fprintf(os.Stderr, "the node's AppArmor profiles apply in the instance: apparmor_parser: %v: %s\n", err,
+			out)
 	}
 	return err == nil
 }

@@ -18,8 +18,18 @@ func (d *Driver) planCapabilities(r *record) error {
 		r.Dropped = d.opts.DropCapabilities
 	} else {
 		r.Init.Keep = (model.DefaultCapabilities | added) &^ d.opts.DropCapabilities
+		r.Init.Forbidden = d.opts.DropCapabilities
 	}
 	return nil
+}
+
+// ofPrograms returns which of the capabilities of a machine's process 1 its programs get.
+func (r record) ofPrograms(set model.CapabilitySet) model.CapabilitySet {
+	if r.Init == nil || r.Init.Keep == 0 { // 0: the record is damaged
+		return set
+	}
+	added, _ := model.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
+	return set & r.Init.Keep &^ (r.Spec.Runtime.DroppedCapabilities() &^ added)
 }
 
 // capabilityArguments returns the arguments of systemd-nspawn that change its default. muster-init drops its own.

@@ -60,7 +60,8 @@ func (r record) arguments(root string) []string {
 	}
 	args = slices.Concat(args, r.bindArguments(), r.capabilityArguments())
 	if r.Init != nil {
-		return slices.Concat(args, r.initArguments(), []string{"--", pid1.Program, pid1.Setup})
+		return slices.Concat(args, r.initArguments(), r.tmpfsArguments(rootfs(root)),
+			[]string{"--", pid1.Program, pid1.Setup})
 	}
 	// Set-user-id programs give no privileges; the same holds for services.
 	args = append(args, "--no-new-privileges=yes")

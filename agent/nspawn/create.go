@@ -79,6 +79,9 @@ func (d *Driver) plan(ctx context.Context, spec driver.Spec, img image.Image) (r
 	if err := d.planCapabilities(&r); err != nil {
 		return record{}, err
 	}
+	if err := d.planSettings(&r); err != nil {
+		return record{}, err
+	}
 	if r.StartTimeout == 0 {
 		r.StartTimeout = 30 * time.Second
 		if r.Boot {

@@ -128,7 +128,8 @@ func (d *Driver) Mend(ctx context.Context, spec driver.Spec) error {
 	if err := m.write("machine.json", r); err != nil {
 		return err
 	}
-	d.opts.Logger.Warn("the damaged record of an instance was repaired", "machine", m.name, "file", m.path("machine.json"), "err", damage)
+	d.opts.Logger.Warn("the damaged record of an instance was repaired", "machine", m.name, "file",
+		m.path("machine.json"), "err", damage)
 	return nil
 }
 

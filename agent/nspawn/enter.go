@@ -22,8 +22,24 @@ const namespaces = unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWUTS | un
 // thread ends after fn. Its child processes belong to the machine. The caller must not give fn access to anything that
 // the machine must not see.
 func inside(leader process, fn func() error) error {
+	return insideAfter(leader, func() error { return nil }, fn)
+}
+
+// unlockRoot makes the root writable for this thread alone.
+func unlockRoot() error {
+	if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
+		return err
+	}
+	return unix.MountSetattr(unix.AT_FDCWD, "/", 0, &unix.MountAttr{Attr_clr: unix.MOUNT_ATTR_RDONLY})
+}
+
+// insideAfter is inside. It calls prepare before the thread loses its privileges.
+func insideAfter(leader process, prepare, fn func() error) error {
 	return thread.Run(func() error {
 		bound, err := enter(leader)
+		if err == nil {
+			err = prepare()
+		}
 		if err == nil {
 			err = confine(bound)
 		}

@@ -1,12 +1,14 @@
 package nspawn
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 const (
@@ -22,7 +24,8 @@ var aroundDot = regexp.MustCompile(`[.-]*\.[.-]*`)
 // hostname returns the host name of a machine. It has no underscores, and each label starts and ends with a letter or
 // digit.
 func hostname(spec driver.Spec) string {
-	return aroundDot.ReplaceAllString(strings.ReplaceAll(spec.Hostname, "_", "-"), ".")
+	name := cmp.Or(orZero(spec.Runtime.Hostname), spec.Hostname)
+	return aroundDot.ReplaceAllString(strings.ReplaceAll(name, "_", "-"), ".")
 }
 
 // setHostname writes the machine's name to /etc/hostname, from which an init sets it again, and to /etc/hosts.
@@ -33,9 +36,24 @@ func (r rootfs) setHostname(spec driver.Spec) error {
 	}
 	hosts, err := r.text("/etc/hosts", maxHosts)
 	if err == nil {
-		err = r.replaceFile("/etc", "hosts", withHost(hosts, address, name), 0o644)
+		err = r.replaceFile("/etc", "hosts", extraHosts(spec)+withHost(hosts, address, name), 0o644)
 	}
 	return errors.Join(err, r.replaceFile("/etc", "hostname", name+"\n", 0o644))
+}
+
+// extraHosts returns the lines of /etc/hosts for Runtime.ExtraHosts.
+func extraHosts(spec driver.Spec) string {
+	var lines strings.Builder
+	for _, entry := range spec.Runtime.ExtraHosts {
+		name, address, _ := model.ParseExtraHost(entry) // validated
+		if address == model.HostGateway {
+			address = spec.Gateway
+		}
+		if address != "" { // a machine without a network has no gateway
+			lines.WriteString(address + " " + name + hostsMark + "\n")
+		}
+	}
+	return lines.String()
 }
 
 // withHost returns the text of /etc/hosts with a line for the machine, and with localhost if that is missing. The new

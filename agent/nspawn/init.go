@@ -12,12 +12,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/internal/pid1"
 	"github.com/muster-cloud/muster/agent/internal/pid1/program"
-	"github.com/muster-cloud/muster/internal/thread"
 	"github.com/muster-cloud/muster/model"
 )
 
@@ -36,7 +36,8 @@ const (
 // initPlan describes a machine whose process 1 is muster-init.
 type initPlan struct {
 	Keep       model.CapabilitySet `json:"keep"`
-	Env        model.Map           `json:"env"` // of the image, for all processes
+	Forbidden  model.CapabilitySet `json:"forbidden,omitempty"` // by the agent
+	Env        model.Map           `json:"env"`                 // of the image, for all processes
 	User       string              `json:"user"`
 	Dir        string              `json:"dir"`
 	StopSignal string              `json:"stopSignal"`
@@ -45,8 +46,9 @@ type initPlan struct {
 // initArguments returns the arguments of systemd-nspawn for a machine with muster-init.
 func (r record) initArguments() []string {
 	args := []string{"--console=pipe", "--bind-ro=" + initDir + ":" + pid1.Dir, "--system-call-filter=" + moreCalls}
-	// No kill frees shared memory, so a full /dev/shm must leave room for process 1.
-	args = append(args, fmt.Sprintf("--tmpfs=/dev/shm:mode=1777,size=%dk", r.Spec.MemoryMB*512))
+	if orZero(r.Spec.Runtime.NoNewPrivileges) {
+		args = append(args, "--no-new-privileges=yes")
+	}
 	var files unix.Rlimit
 	if unix.Getrlimit(unix.RLIMIT_NOFILE, &files) == nil { // databases need more than 1024
 		args = append(args, fmt.Sprintf("--rlimit=RLIMIT_NOFILE=%d", min(files.Max, maxOpenFiles)))
@@ -54,12 +56,46 @@ func (r record) initArguments() []string {
 	return args
 }
 
+// initPolicy returns the policy for muster-init.
+func (r record) initPolicy(root rootfs) (p pid1.Policy, err error) {
+	p = pid1.Policy{
+		Own:      uint64(r.Init.Keep),
+		Programs: uint64(r.ofPrograms(r.Init.Keep)),
+		Nested:   root.hasS6Overlay(),
+		Terminal: orZero(r.Spec.Runtime.TTY),
+		AppArmor: loadAppArmorProfile(),
+	}
+	if withInit := r.Spec.Runtime.Init; withInit != nil {
+		p.Nested = !*withInit
+	}
+	if p.Nested {
+		p.Own |= 1<<unix.CAP_SYS_ADMIN | 1<<unix.CAP_SYS_PTRACE | 1<<unix.CAP_SYS_CHROOT
+	}
+	if p.Own != p.Programs {
+		p.Own |= 1 << unix.CAP_SETPCAP
+	}
+	// With CAP_SYS_PTRACE, a program can take over a starter before that has dropped its capabilities.
+	if gained := model.CapabilitySet(p.Own) & r.Init.Forbidden; gained != 0 && p.Programs>>unix.CAP_SYS_PTRACE&1 == 1 {
+		return p, fmt.Errorf("with these settings, SYS_PTRACE would give it %s, which this node allows no instance: "+
+			"leave out that capability", strings.Join(gained.Names(), ", "))
+	}
+	added, _ := model.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
+	p.Filter, err = binary.Append(nil, binary.NativeEndian, append(containerRules(added), filter(containerCalls())...))
+	return p, err
+}
+
+// hasS6Overlay reports whether an image has s6-overlay 3 or 2, whose /init has to be process 1.
+func (r rootfs) hasS6Overlay() bool {
+	return r.has("/init") && (r.has("/package/admin/s6-overlay") || r.has("/etc/s6/init/init-stage1"))
+}
+
 // stageInit writes muster-init and its policy, and returns the socket for it to listen on.
 func (m machine) stageInit(r record) (*os.File, error) {
-	added, _ := model.ParseCapabilities("capabilities", r.Spec.Capabilities) // validated
-	code, err := binary.Append(nil, binary.NativeEndian, append(containerRules(added), filter(containerCalls())...))
-	policy := pid1.Policy{Own: uint64(r.Init.Keep), AppArmor: loadAppArmorProfile(), Filter: code}
-	err = errors.Join(err, os.Mkdir(initDir, 0o755),
+	policy, err := r.initPolicy(rootfs(m.path("root")))
+	if err != nil {
+		return nil, err
+	}
+	err = errors.Join(os.MkdirAll(filepath.Join(initDir, filepath.Base(pid1.Staging)), 0o755),
 		os.WriteFile(filepath.Join(initDir, filepath.Base(pid1.PolicyFile)), policy.Bytes(), 0o600),
 		os.WriteFile(filepath.Join(initDir, filepath.Base(pid1.Program)), []byte(program.Binary()), 0o700))
 	if err != nil {
@@ -100,7 +136,7 @@ func (s *supervisor) startEntrypoint() (err error) {
 	if err := errors.Join(s.fillRun(), allowUsers(leader), inside(leader, workDir)); err != nil {
 		fmt.Fprintln(os.Stderr, "the instance lacks a default of containers:", err)
 	}
-	if err := insidePrivileged(leader, maskPaths); err != nil {
+	if err := s.record.applySettings(leader); err != nil {
 		return err
 	}
 	if len(s.record.Command) == 0 {
@@ -120,10 +156,15 @@ func (s *supervisor) startEntrypoint() (err error) {
 
 // inMachine completes an order with the defaults of the machine's image, which also decides the variables in treeOnly.
 func (m machine) inMachine(r record, o order, treeOnly ...string) order {
+	o.Groups = r.Spec.Runtime.GroupAdd
+	o.Ulimits = r.Spec.Runtime.Ulimits
 	if r.Init == nil {
 		return o
 	}
 	env := map[string]string{"HOSTNAME": hostname(r.Spec)}
+	if orZero(r.Spec.Runtime.TTY) && o.Kind != pid1.Command {
+		env["TERM"] = "xterm"
+	}
 	maps.Copy(env, r.Init.Env)
 	for name, value := range o.Env {
 		if !slices.Contains(treeOnly, name) {
@@ -171,16 +212,5 @@ func (s *supervisor) fillRun() error {
 
 // allowUsers lets every user of a machine listen on ports below 1024 and ping, as in Docker.
 func allowUsers(leader process) error {
-	pidfd, err := leader.open()
-	if pidfd < 0 {
-		return cmp.Or(err, errMachineEnded)
-	}
-	defer unix.Close(pidfd)
-	return thread.Run(func() error {
-		if err := unix.Setns(pidfd, unix.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("enter its network: %w", err)
-		}
-		return errors.Join(os.WriteFile("/proc/sys/net/ipv4/ip_unprivileged_port_start", []byte("0"), 0),
-			os.WriteFile("/proc/sys/net/ipv4/ping_group_range", []byte("0 2147483647"), 0))
-	})
+	return setSysctls(leader, "net.ipv4.ip_unprivileged_port_start=0", "net.ipv4.ping_group_range=0 2147483647")
 }

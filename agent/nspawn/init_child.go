@@ -77,7 +77,7 @@ func (c *initChild) start(o order, leader process, join func(pid int) error, std
 	if c.hostPID, err = senderOf(pair); err != nil {
 		return cmp.Or(c.refusal(), noAnswer(err))
 	}
-	if err := join(c.hostPID); err != nil {
+	if err := errors.Join(join(c.hostPID), setUlimits(c.hostPID, o.Ulimits)); err != nil {
 		return err
 	}
 	failure := make([]byte, 1)

@@ -24,6 +24,8 @@ const (
 
 // installOrder is an artifact to unpack in a machine, or to delete there.
 type installOrder struct {
+	ReadOnly bool `json:"readOnly,omitempty"` // the machine has a read-only root
+
 	Leader   process      `json:"leader"`
 	Group    cgroup.Group `json:"group"`
 	Name     string       `json:"name"`
@@ -70,7 +72,9 @@ func (d *Driver) Uninstall(ctx context.Context, machine, name string) error {
 }
 
 // installing carries out an order in a running machine. Orders for the same name run one after the other.
-func (d *Driver) installing(ctx context.Context, machine string, o installOrder, from *os.File) (driver.Installed, error) {
+func (d *Driver) installing(
+	ctx context.Context, machine string, o installOrder, from *os.File,
+) (driver.Installed, error) {
 	unlock, err := d.keys.lock(ctx, machine+".install."+o.Name) // no process has this name: it would have one dot
 	if err != nil {
 		return driver.Installed{}, err
@@ -81,6 +85,7 @@ func (d *Driver) installing(ctx context.Context, machine string, o installOrder,
 		return driver.Installed{}, err
 	}
 	o.Leader, o.Group = p.Leader, r.Group.Below("install-"+rand.Text())
+	o.ReadOnly = orZero(r.Spec.Runtime.ReadOnly)
 	news, err := d.install(ctx, o, from)
 	switch {
 	case ctx.Err() != nil:
@@ -92,7 +97,8 @@ func (d *Driver) installing(ctx context.Context, machine string, o installOrder,
 	case news.Full:
 		return driver.Installed{}, &model.Error{
 			Code: model.Limit, Err: unix.ENOSPC,
-			Message: fmt.Sprintf("unpack %s in %s: %s: free some space on the instance's disk, or use an instance with a larger disk", o.Name, machine, news.Failed),
+			Message: fmt.Sprintf("unpack %s in %s: %s: free some space on the instance's disk, "+
+				"or use an instance with a larger disk", o.Name, machine, news.Failed),
 		}
 	case news.Failed != "":
 		return driver.Installed{}, fmt.Errorf("unpack %s in %s: %s", o.Name, machine, news.Failed)

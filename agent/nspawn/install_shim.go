@@ -76,7 +76,11 @@ func (o *installOrder) enter(fn func() error) error {
 	if err := errors.Join(o.Group.Create(), o.Group.Join(os.Getpid())); err != nil {
 		return err
 	}
-	err = inside(o.Leader, fn)
+	if o.ReadOnly {
+		err = insideAfter(o.Leader, unlockRoot, fn)
+	} else {
+		err = inside(o.Leader, fn)
+	}
 	return errors.Join(err, here.Join(os.Getpid()), o.Group.Remove())
 }
 
@@ -141,7 +145,9 @@ func (o *installOrder) unpack(ctx context.Context, dir string, from io.Reader) (
 		return o.executable(dir, content)
 	}
 	if !isArchive(start) {
-		return done, unfitError("the file is not an artifact: use a tar file, plain or compressed with gzip or zstd, or an executable, which is an ELF file or a script that starts with #!")
+		return done, unfitError("the file is not an artifact: use a tar file, " +
+			"plain or compressed with gzip or zstd, or an executable, " +
+			"which is an ELF file or a script that starts with #!")
 	}
 	sum, err := archive.Unpack(ctx, dir, content,
 		archive.Limits{Upload: o.Unpacked, Unpacked: o.Unpacked, Entries: o.Entries, Fixed: true})
@@ -195,7 +201,11 @@ func tame(dir string) error {
 		if entry.Type() == fs.ModeSymlink {
 			target, err := root.Readlink(name)
 			if err == nil && strings.HasPrefix(target, "/") {
-				return &archive.Refused{Entry: name, Why: fmt.Sprintf("is a link to %.300q, outside of the artifact: make it relative, or leave it out", target)}
+				return &archive.Refused{
+					Entry: name,
+					Why: fmt.Sprintf("is a link to %.300q, outside of the artifact: make it relative, or leave it out",
+						target),
+				}
 			}
 			return err
 		}

@@ -60,6 +60,7 @@ type record struct {
 	Lower   string              `json:"lower,omitempty"`   // the layers in Root; empty: Root is a file tree
 	Init    *initPlan           `json:"init,omitempty"`    // nil: process 1 is systemd, or a stub of systemd-nspawn
 	Dropped model.CapabilitySet `json:"dropped,omitempty"` // from the default of systemd-nspawn
+	Devices []device            `json:"devices,omitempty"`
 }
 
 // progress describes a live machine. The supervisor stores it.

@@ -1,6 +1,7 @@
 package nspawn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,7 +102,8 @@ func (d *Driver) runningMachine(ctx context.Context, name string) (r record, p p
 		return r, p, err
 	}
 	if status.State != driver.Running {
-		return r, p, model.Errorf(model.Conflict, "the machine %s of the instance does not run: start the instance first", name)
+		return r, p, model.Errorf(model.Conflict,
+			"the machine %s of the instance does not run: start the instance first", name)
 	}
 	r, _, err = d.recordOrName(ctx, m)
 	if err == nil {
@@ -111,7 +113,11 @@ func (d *Driver) runningMachine(ctx context.Context, name string) (r record, p p
 }
 
 // groupFor returns the group for a service or command in the machine.
-func (r record) groupFor(name string) cgroup.Group { return r.Group.ForProcess(name, r.Limits) }
+func (r record) groupFor(name string) cgroup.Group {
+	limits := r.Limits
+	limits.Processes = cmp.Or(orZero(r.Spec.Runtime.PidsLimit), limits.Processes)
+	return r.Group.ForProcess(name, limits)
+}
 
 // aside returns the group for supervisors of processes. It is the group of the machine's supervisor, so that they do
 // not end with the agent's unit, and do not count as part of the payload.
@@ -231,7 +237,8 @@ func (d *Driver) shimCommand(verb string, args ...string) (*exec.Cmd, *os.File, 
 		return nil, nil, fmt.Errorf("mount %s: %w", self, err)
 	}
 	sealed := os.NewFile(uintptr(fd), self)
-	if err := unix.MountSetattr(fd, "", unix.AT_EMPTY_PATH, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY}); err != nil {
+	if err := unix.MountSetattr(fd, "", unix.AT_EMPTY_PATH,
+		&unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY}); err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("make the mount of %s read-only: %w", self, err), sealed.Close())
 	}
 	// Through the entry of this process, because in the child the descriptor may already be another file.

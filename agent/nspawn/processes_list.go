@@ -226,7 +226,9 @@ func (d *Driver) ReadProcessLog(_ context.Context, ref driver.ProcessRef, r driv
 // WatchProcesses implements driver.Processes, as Watch does for machines.
 func (d *Driver) WatchProcesses(ctx context.Context) <-chan driver.ProcessRef {
 	out := make(chan driver.ProcessRef)
-	names := d.watchLocks(ctx, filepath.Join(d.opts.StateDir, "processes", "locks"), func() ([]string, error) { return d.serviceNames("") })
+	names := d.watchLocks(ctx, filepath.Join(d.opts.StateDir, "processes", "locks"), func() ([]string, error) {
+		return d.serviceNames("")
+	})
 	go func() {
 		defer close(out)
 		for name := range names {

@@ -47,7 +47,9 @@ func (a *attendant) awaitChildren() {
 }
 
 // StopProcess implements driver.Processes.
-func (d *Driver) StopProcess(ctx context.Context, ref driver.ProcessRef, stop driver.Stop) (driver.ProcessStatus, error) {
+func (d *Driver) StopProcess(
+	ctx context.Context, ref driver.ProcessRef, stop driver.Stop,
+) (driver.ProcessStatus, error) {
 	sig, err := signalOf(stop.Signal)
 	if err != nil {
 		return driver.ProcessStatus{}, err

@@ -92,7 +92,7 @@ func (m machine) findProgress(r record) (p progress, err error) {
 	if p.Started, err = p.Leader.started(); err != nil {
 		return p, err
 	}
-	p.Capabilities = p.Leader.capabilities()
+	p.Capabilities = r.ofPrograms(p.Leader.capabilities())
 	if !p.Leader.runsSameProgram(p.Nspawn) { // it is systemd or muster-init
 		p.Running = true
 		return p, nil

@@ -15,8 +15,10 @@ import (
 )
 
 // ignoredRemedy is the advice for hosts whose systemd accepts limits but does not apply them.
-const ignoredRemedy = "the host's systemd does not enforce limits, as in a container whose cgroup v1 controllers are read-only: " +
-	"boot the host with cgroup v2 (kernel option systemd.unified_cgroup_hierarchy=1), or make the controllers below /sys/fs/cgroup writable before systemd starts"
+const ignoredRemedy = "the host's systemd does not enforce limits, " +
+	"as in a container whose cgroup v1 controllers are read-only: " +
+	"boot the host with cgroup v2 (kernel option systemd.unified_cgroup_hierarchy=1), " +
+	"or make the controllers below /sys/fs/cgroup writable before systemd starts"
 
 // notice handles a message from systemd-nspawn, which sets up the machine, reports its process 1 (the leader), and only
 // then executes the payload.
@@ -140,7 +142,7 @@ func (s *supervisor) settle() error {
 		s.progress.Payload = payload
 	}
 	s.result.running, s.progress.Running = true, true
-	s.progress.Capabilities = s.progress.Leader.capabilities()
+	s.progress.Capabilities = s.record.ofPrograms(s.progress.Leader.capabilities())
 	if err := s.setProgress(s.progress); err != nil {
 		return err
 	}

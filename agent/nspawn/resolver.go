@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -39,9 +41,33 @@ func (d *Driver) Resolver() (string, error) {
 	return string(text), nil
 }
 
+// withDNS replaces the name servers, search domains and options of a resolv.conf by those that the settings have.
+func withDNS(text string, s model.Runtime) string {
+	replace := func(values []string, separator string, keywords ...string) {
+		if len(values) == 0 {
+			return
+		}
+		var kept strings.Builder
+		for line := range strings.Lines(text) {
+			if words := strings.Fields(line); len(words) > 0 && !slices.Contains(keywords, words[0]) {
+				kept.WriteString(strings.TrimSpace(line) + "\n")
+			}
+		}
+		text = kept.String() + keywords[0] + " " + strings.Join(values, separator) + "\n"
+	}
+	replace(s.DNS, "\nnameserver ", "nameserver")
+	replace(s.DNSSearch, " ", "search", "domain")
+	replace(s.DNSOptions, " ", "options")
+	return text
+}
+
 // setResolver writes the machine's /etc/resolv.conf. The machine's root has to be mounted.
-func (m machine) setResolver(text string) error {
-	if text == "" {
+func (m machine) setResolver(r record) error {
+	text := r.ResolvConf
+	if s := r.Spec.Runtime; text == "" && len(s.DNS)+len(s.DNSSearch)+len(s.DNSOptions) > 0 {
+		text, _ = rootfs(m.path("root")).text(resolvConf, maxResolvConf) // an unreadable file is replaced
+	}
+	if text = withDNS(text, r.Spec.Runtime); text == "" {
 		return nil
 	}
 	root, err := os.OpenRoot(m.path("root"))

@@ -1,11 +1,13 @@
 package nspawn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -53,7 +55,12 @@ func (d *Driver) updateResolver(ctx context.Context, m machine, text string) err
 	if err != nil || unknown != nil { // a damaged record is reported elsewhere
 		return nil
 	}
-	root, err := os.OpenRoot(fmt.Sprintf("/proc/%d/root", p.Leader.PID))
+	path := fmt.Sprintf("/proc/%d/root", p.Leader.PID)
+	if orZero(r.Spec.Runtime.ReadOnly) { // the mount that systemd-nspawn was given is writable
+		dir, _ := filepath.EvalSymlinks(m.dir()) // an absolute link would lead back to the agent's mounts
+		path = fmt.Sprintf("/proc/%d/root%s/root", p.Nspawn.PID, cmp.Or(dir, m.dir()))
+	}
+	root, err := os.OpenRoot(path)
 	if err != nil { // it has just ended
 		return nil
 	}
@@ -61,7 +68,8 @@ func (d *Driver) updateResolver(ctx context.Context, m machine, text string) err
 	if !p.Leader.alive() { // the PID may belong to another process
 		return nil
 	}
-	given := []string{r.ResolvConf}
+	text = withDNS(text, r.Spec.Runtime)
+	given := []string{withDNS(r.ResolvConf, r.Spec.Runtime)}
 	_ = m.read(resolversFile, &given) // missing until the first change
 	now, err := readResolver(root)
 	first := r.ResolvLater && !exists(m.path(resolversFile))

@@ -45,6 +45,20 @@ func (r rootfs) has(path string) bool {
 	return err == nil && f.Close() == nil
 }
 
+// modeOf returns the permission bits of a path, or a default if it is missing.
+func (r rootfs) modeOf(path string, missing uint32) uint32 {
+	f, err := r.locate(path)
+	if err != nil {
+		return missing
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return missing
+	}
+	return statOf(info).Mode & 0o7777
+}
+
 // dir opens a directory. It returns nil if the path does not lead to a directory.
 func (r rootfs) dir(path string) (*os.Root, error) {
 	f, err := r.locate(path + "/")

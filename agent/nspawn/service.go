@@ -47,6 +47,8 @@ type order struct {
 	User    string            `json:"user"`
 	Dir     string            `json:"dir"`
 	Busybox string            `json:"busybox,omitempty"` // path on the host of the tools to add; empty: none
+	Groups  []string          `json:"groups,omitempty"`  // in addition to those of the user
+	Ulimits []string          `json:"ulimits,omitempty"`
 
 	// Socket is the path of muster-init's socket. Without it, the supervisor forks the process itself.
 	Socket     string    `json:"socket,omitempty"`
@@ -163,6 +165,9 @@ func (o order) fill(cmd *exec.Cmd) error {
 	env := map[string]string{"PATH": searchPath, "HOME": who.home, "USER": who.name, "LOGNAME": who.name}
 	if o.Socket != "" { // as in Docker
 		env, who = map[string]string{"PATH": searchPath, "HOME": who.home}, who.inContainer(o.User)
+	}
+	if who, err = who.withGroups(o.Groups); err != nil {
+		return err
 	}
 	if maps.Copy(env, o.Env); o.Busybox != "" {
 		env["PATH"] += ":" + toolsDir

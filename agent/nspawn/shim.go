@@ -158,7 +158,7 @@ func (s *supervisor) run() error {
 	if err := rootfs(s.path("root")).complete(s.record); err != nil {
 		return err
 	}
-	if err := s.setResolver(s.record.ResolvConf); err != nil {
+	if err := s.setResolver(s.record); err != nil {
 		return err
 	}
 	s.at(failpoint.SuperviseMounted)

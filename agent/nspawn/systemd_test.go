@@ -97,6 +97,7 @@ func launchInside(t *testing.T, h *testhost.Host, name, script string) driver.St
 	text, err := json.Marshal(driver.Spec{
 		Machine: name, Disk: name, Instance: "i-1", Generation: 1, Hostname: name, Image: image.Minimal,
 		Command: []string{"/bin/sh", "-c", script}, CPUPercent: 25, MemoryMB: 128,
+		Runtime: model.Runtime{StopGrace: new(55 * time.Second)},
 	})
 	if err != nil {
 		t.Fatal(err)

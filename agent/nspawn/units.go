@@ -19,7 +19,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// stopTimeout is the time for a payload to end when systemd stops its unit, such as when the host shuts down.
+// stopTimeout is the least time for a payload to end when systemd stops its unit, such as when the host shuts down.
 const stopTimeout = 30 * time.Second
 
 // sliceName matches names of slices that need no escaping.
@@ -48,7 +48,10 @@ func (l units) check(ctx context.Context) error {
 			return err
 		}
 		if host, err := os.Readlink("/proc/1/ns/" + kind); err == nil && host != own {
-			return model.Errorf(model.Unavailable, "the agent runs in its own %s namespace, so instances started by systemd would not see what the agent prepares for them: remove PrivateTmp=, ProtectSystem=, PrivateNetwork= and similar options from its unit, or use --launcher direct", kind)
+			return model.Errorf(model.Unavailable,
+				"the agent runs in its own %s namespace, so instances started by systemd would not see what the "+
+					"agent prepares for them: remove PrivateTmp=, ProtectSystem=, "+
+					"PrivateNetwork= and similar options from its unit, or use --launcher direct", kind)
 		}
 	}
 	if err := callSystemd(ctx, func(context.Context, *systemd.Conn) error { return nil }); err != nil {
@@ -180,7 +183,7 @@ func unitProperties(r record) []systemd.Property {
 		systemd.PropType("notify"),
 		property("NotifyAccess", "all"),
 		property("TimeoutStartUSec", micros(r.StartTimeout+time.Minute)), // the supervisor times out first
-		property("TimeoutStopUSec", micros(stopTimeout)),
+		property("TimeoutStopUSec", micros(max(stopTimeout, r.Spec.Runtime.StopGraceOr(0)+5*time.Second))),
 		property("KillMode", "mixed"), // only the supervisor gets SIGTERM, and it stops the payload
 		property("CollectMode", "inactive-or-failed"),
 		property("Delegate", true),

@@ -21,6 +21,7 @@ func TestSystemd_RefusesRestart(t *testing.T) {
 		h.Run(t, "systemctl", "daemon-reload")
 	}
 	h.Run(t, "kill", "-0", strconv.Itoa(m.PID))
+	awaitOutput(t, h, "TimeoutStopUSec=1min", "systemctl", "show", "--property=TimeoutStopUSec", unit) // covers its grace
 	h.Run(t, "systemctl", "stop", unit)
 	if e := awaitEnding(t, h, name); e.Reason != "exited with status 6" {
 		t.Errorf("ended with %q", e.Reason)

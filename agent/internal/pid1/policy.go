@@ -9,6 +9,9 @@ const Profile = "muster-instance"
 // format may change.
 type Policy struct {
 	Own      uint64 // capabilities that muster-init keeps
+	Programs uint64 // capabilities of the programs that it starts; a subset of Own
+	Nested   bool   // the entrypoint and each service are process 1 of a PID namespace
+	Terminal bool   // the entrypoint and services get a terminal
 	AppArmor bool   // change to Profile
 	Filter   []byte // seccomp instructions, in the byte order of the machine
 }
@@ -17,7 +20,10 @@ type Policy struct {
 func (p Policy) Bytes() []byte {
 	b := make([]byte, policyHeader)
 	binary.NativeEndian.PutUint64(b, p.Own)
+	binary.NativeEndian.PutUint64(b[8:], p.Programs)
 	b[16] = flag(p.AppArmor)
+	b[17] = flag(p.Nested)
+	b[18] = flag(p.Terminal)
 	return append(b, p.Filter...)
 }
 
@@ -31,7 +37,10 @@ func ParsePolicy(b []byte) (Policy, bool) {
 	}
 	return Policy{
 		Own:      binary.NativeEndian.Uint64(b),
+		Programs: binary.NativeEndian.Uint64(b[8:]),
 		AppArmor: b[16] == 1,
+		Nested:   b[17] == 1,
+		Terminal: b[18] == 1,
 		Filter:   b[policyHeader:],
 	}, true
 }

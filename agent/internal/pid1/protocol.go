@@ -13,6 +13,8 @@ const (
 	Dir        = "/run/muster-init"
 	Program    = Dir + "/muster-init"
 	PolicyFile = Dir + "/policy"
+	// Staging is an empty directory on which a new /proc is prepared.
+	Staging = Dir + "/proc"
 )
 
 // Setup is the argument with which muster-init applies the policy to itself.

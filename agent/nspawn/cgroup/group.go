@@ -73,7 +73,8 @@ func (g Group) delegate() error {
 	for _, part := range strings.Split(rel, string(filepath.Separator)) {
 		err := write(filepath.Join(dir, "cgroup.subtree_control"), "+"+strings.Join(controllers(), " +"))
 		if errors.Is(err, unix.EBUSY) {
-			return fmt.Errorf("cgroup %s contains processes, so its controllers cannot be delegated: run the agent as a separate unit with Delegate=yes: %w", dir, err)
+			return fmt.Errorf("cgroup %s contains processes, so its controllers cannot be delegated: "+
+				"run the agent as a separate unit with Delegate=yes: %w", dir, err)
 		}
 		if err != nil {
 			return err

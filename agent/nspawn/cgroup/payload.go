@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// On v2, systemd-nspawn moves a machine into the group payload, which becomes the root of its cgroup namespace. Programs
-// read their limits there or in their own group, so each of these repeats the limits of the machine.
+// On v2, systemd-nspawn moves a machine into the group payload, which becomes the root of its cgroup namespace.
+// Programs read their limits there or in their own group, so each of these repeats the limits of the machine.
 const (
 	payloadGroup = "payload"
 	initGroup    = "init.scope" // in payloadGroup, for process 1; a booted systemd uses this name

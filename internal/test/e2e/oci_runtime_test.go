@@ -20,6 +20,7 @@ func TestOCI_Runtime(t *testing.T) {
 	h.run("flags override the configuration", h.overrides)
 	h.run("process 1 reaps, forwards signals and outlives its supervisors", h.processOne)
 	h.run("habits of containers work", h.habits)
+	h.run("settings reach the program, and why shows a kill", h.settings)
 	h.run("root cannot reach the node or another instance", h.confined)
 	h.run("an image that boots keeps its capabilities", h.boots)
 	h.run("the agent drops capabilities for all", h.dropped)
@@ -159,6 +160,18 @@ func (h *harboured) habits(t *testing.T) {
 		"for i in $(seq 40); do dd if=/dev/zero bs=900k count=2 2>/dev/null | sleep 2 & done; wait")
 	says(t, h.sh(s.InstanceID, "cat /proc/1/comm"), "muster-init")
 	h.terminateAll()
+}
+
+func (h *harboured) settings(t *testing.T) {
+	h.push("shell", h.shell())
+	s := h.deploy("set", "shell", "--init=false", "--read-only", "--tmpfs", "/tmp:size=1m,exec", "--hostname", "mail",
+		"--ulimit", "nofile=77", "--stop-grace", "1s", "--drain-for", "0s",
+		"--", "sh", "-c", `echo >/x; echo >/tmp/x && echo "$$ $HOSTNAME $(ulimit -n)."; exec sleep 1000000`)
+	says(t, h.logs(s.ID, "1 mail 77."), "Read-only")
+	h.muster("service", "stop", s.ID, "--wait") // as process 1, sleep ignores the signal
+	says(t, h.muster("why", s.ID), "it was killed, because it had not ended 1s after its stop signal")
+	h.remove(s)
+	h.refused([]string{"service", "deploy", "set", "--type", "NANO", "--image", "shell", "--device", "/dev/zero"}, "/dev/zero")
 }
 
 func deviceOf(t *testing.T, path string) string {

@@ -41,11 +41,26 @@ func RequestedSize(i *model.Instance) scheduler.Ask {
 	}
 }
 
+// devicesOf returns the host paths of the devices that services need. It skips nil services.
+func devicesOf(services []*model.Service) (paths []string) {
+	for _, s := range services {
+		if s == nil {
+			continue
+		}
+		for _, entry := range s.Runtime.Devices {
+			path, _, _ := model.ParseDevice(entry) // validated
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
 // NeedOf returns what an instance requires of its node. services are new services that are not in the view yet, whose
 // node ports must be free and whose features the agent must have.
 func NeedOf(v View, i *model.Instance, services ...*model.Service) scheduler.Ask {
 	a := RequestedSize(i)
 	services = append(services, v.ServicesOf(i.ID)...)
+	a.Mounts.HostPaths = append(a.Mounts.HostPaths, devicesOf(services)...)
 	features, portTaken := core.RequiredFeatures(i, services...), v.PortTaken(services)
 	digest, architectures := catalog.PinnedImage(v, i)
 	a.Refuse = func(n *model.Node) string {
@@ -146,7 +161,8 @@ func (r *Registry) PlacePending(b *state.Batch) {
 	full := map[string]bool{}
 	for _, i := range waiting {
 		features := core.RequiredFeatures(i, b.View.ServicesOf(i.ID)...)
-		need := fmt.Sprint(RequestedSize(i), b.View.PortsOf(i.ID), features) // fmt prints maps in sorted order
+		devices := devicesOf(b.View.ServicesOf(i.ID))
+		need := fmt.Sprint(RequestedSize(i), b.View.PortsOf(i.ID), features, devices) // fmt prints maps in sorted order
 		if full[need] {
 			continue
 		}

@@ -53,15 +53,23 @@ func readPolicy() (pid1.Policy, error) {
 	return policy, err
 }
 
-func dropCapabilities(keep uint64) syscall.Errno {
+// dropBounding removes capabilities from the bounding set of this thread. Programs that it executes cannot have them.
+func dropBounding(drop uint64) syscall.Errno {
 	for n := range 64 {
-		if keep>>n&1 == 1 {
+		if drop>>n&1 == 0 {
 			continue
 		}
 		_, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_CAPBSET_DROP, uintptr(n), 0)
 		if errno != 0 && errno != syscall.EINVAL { // the kernel does not have it
 			return errno
 		}
+	}
+	return 0
+}
+
+func dropCapabilities(keep uint64) syscall.Errno {
+	if errno := dropBounding(^keep); errno != 0 {
+		return errno
 	}
 	if _, _, errno := syscall.RawSyscall6(syscall.SYS_PRCTL, prCapAmbient, prCapAmbientClear, 0, 0, 0, 0); errno != 0 {
 		return errno

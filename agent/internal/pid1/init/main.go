@@ -11,15 +11,15 @@ import (
 	"github.com/muster-cloud/muster/agent/internal/pid1"
 )
 
-// starterArgument makes the program the starter of one process.
+// starterArgument makes the program the starter of one process. Its place and the capabilities to drop follow.
 const starterArgument = "start"
 
 func main() {
 	runtime.GOMAXPROCS(1)
 	var err error
 	switch {
-	case len(os.Args) == 2 && os.Args[1] == starterArgument:
-		start()
+	case len(os.Args) == 4 && os.Args[1] == starterArgument:
+		start(os.Args[2], os.Args[3])
 	case os.Getpid() != 1:
 		_, _ = os.Stderr.WriteString("muster-init runs only as process 1 of an instance\n")
 		os.Exit(2)

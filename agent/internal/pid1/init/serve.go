@@ -19,11 +19,13 @@ const spareThreads = 6
 
 // server is the state of process 1. Its goroutines end with the instance.
 type server struct {
+	policy      pid1.Policy
 	console     *output
 	consolePipe int
 
 	mu       sync.Mutex // held while forking and reaping
 	children map[int]*child
+	started  int // number of children so far
 	stopping bool
 	speaker  *child // the service whose log is the output of this process; nil: the console is
 }
@@ -32,6 +34,7 @@ type child struct {
 	pid1.Request
 	conn   *os.File
 	output *output
+	number int // in the order of their starts
 
 	signalledAlone bool                // it got its stop signal, and its process group did not
 	status         *syscall.WaitStatus // nil: it runs
@@ -39,7 +42,11 @@ type child struct {
 
 // serve returns only if it cannot begin.
 func serve() error {
-	s := &server{children: map[int]*child{}}
+	policy, err := readPolicy()
+	if err != nil {
+		return err
+	}
+	s := &server{policy: policy, children: map[int]*child{}}
 	signals, ended := make(chan os.Signal, 32), make(chan os.Signal, 1)
 	signal.Notify(ended, syscall.SIGCHLD)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT,
@@ -163,23 +170,16 @@ func (s *server) fork(c *child, fds []int) error {
 	if s.stopping && c.Kind != pid1.Command {
 		return syscall.ESHUTDOWN
 	}
-	switch c.Kind {
-	case pid1.Entrypoint:
+	if c.Kind == pid1.Entrypoint {
 		files[1], files[2] = uintptr(s.consolePipe), uintptr(s.consolePipe)
-	case pid1.Service:
-		log, _, errno := syscall.Syscall(syscall.SYS_FCNTL, files[1], syscall.F_DUPFD_CLOEXEC, 3)
-		if errno != 0 {
-			return errno
-		}
-		output, pipe, err := newOutput(int(log))
-		if err != nil {
-			return errors.Join(err, syscall.Close(int(log)))
-		}
-		defer syscall.Close(pipe)
-		c.output, files[1], files[2] = output, uintptr(pipe), uintptr(pipe)
 	}
-	attributes := &syscall.ProcAttr{Files: files, Sys: &syscall.SysProcAttr{Setsid: true, Setctty: c.Terminal}}
-	pid, err := syscall.ForkExec("/proc/self/exe", []string{"muster-init", starterArgument}, attributes)
+	if c.Kind == pid1.Service || c.Kind == pid1.Entrypoint && s.policy.Terminal {
+		if err := s.connectOutput(c, files); err != nil {
+			return err
+		}
+		defer syscall.Close(int(files[1]))
+	}
+	pid, err := s.forkStarter(c, files)
 	if err != nil {
 		return err
 	}
@@ -187,6 +187,31 @@ func (s *server) fork(c *child, fds []int) error {
 		s.speaker = c
 		redirect(int(files[1]))
 	}
+	s.started++
+	c.number = s.started
 	s.children[pid] = c
+	return nil
+}
+
+// connectOutput replaces the log in files by a pipe or terminal that is copied to it. The caller closes files[1].
+func (s *server) connectOutput(c *child, files []uintptr) error {
+	log, _, errno := syscall.Syscall(syscall.SYS_FCNTL, files[1], syscall.F_DUPFD_CLOEXEC, 3)
+	if errno != 0 {
+		return errno
+	}
+	open := newOutput
+	if s.policy.Terminal {
+		open = newTerminal
+	}
+	output, end, err := open(int(log))
+	if err != nil {
+		return errors.Join(err, syscall.Close(int(log)))
+	}
+	c.output = output
+	files[1], files[2] = uintptr(end), uintptr(end)
+	if s.policy.Terminal {
+		files[0] = uintptr(end)
+		c.Terminal = true
+	}
 	return nil
 }

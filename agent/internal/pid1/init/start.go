@@ -4,19 +4,22 @@ import (
 	"errors"
 	"io"
 	"os"
+	"runtime"
+	"strconv"
 	"syscall"
 
 	"github.com/muster-cloud/muster/agent/internal/pid1"
 )
 
 // Descriptors of a starter, after the standard ones.
-const orderFD, pairFD = 3, 4
+const orderFD, pairFD, mountsFD = 3, 4, 5
 
 // oomScore is above that of process 1, so that the kernel kills any other process of the instance first.
 const oomScore = "750"
 
 // start executes an order as soon as the supervisor has moved this process into its cgroup. It returns after an error.
-func start() {
+func start(place, drop string) {
+	runtime.LockOSThread() // namespaces and capabilities belong to a thread
 	syscall.CloseOnExec(orderFD)
 	syscall.CloseOnExec(pairFD)
 	pair := os.NewFile(pairFD, "pair")
@@ -27,14 +30,14 @@ func start() {
 	if _, err := pair.Read(answer); err != nil || answer[0] != pid1.Proceed {
 		return
 	}
-	errno, ok := errors.AsType[syscall.Errno](execute())
+	errno, ok := errors.AsType[syscall.Errno](execute(place, drop))
 	if !ok {
 		errno = syscall.EINVAL
 	}
 	_, _ = pair.Write([]byte{byte(errno)})
 }
 
-func execute() error {
+func execute(place, drop string) error {
 	text, err := io.ReadAll(os.NewFile(orderFD, "order"))
 	if err != nil {
 		return err
@@ -47,9 +50,22 @@ func execute() error {
 		var info syscall.Stat_t
 		if syscall.Fstat(fd, &info) == nil && info.Mode&syscall.S_IFMT == syscall.S_IFIFO {
 			_ = syscall.Fchmod(fd, 0o666)
+		} else if info.Mode&syscall.S_IFMT == syscall.S_IFCHR && info.Rdev>>8&0xfff == terminalMajor {
+			_ = syscall.Fchown(fd, int(o.IDs[0]), -1)
 		}
 	}
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte(oomScore), 0) // raising it needs no privilege
+	if err := takePlace(place); err != nil {
+		_, _ = os.Stderr.WriteString("muster-init: " + err.Error() + "\n")
+		return syscall.EINVAL
+	}
+	dropped, err := strconv.ParseUint(drop, 16, 64)
+	if err != nil {
+		return err
+	}
+	if errno := dropBounding(dropped); errno != 0 {
+		return errno
+	}
 	var groups []int
 	for _, id := range o.IDs[2:] {
 		groups = append(groups, int(id))

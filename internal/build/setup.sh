@@ -18,7 +18,7 @@ build_packages=(gcc libc6-dev)
 node_packages=(systemd-container busybox-static e2fsprogs iproute2 nftables util-linux procps)
 quick_packages=(curl dbus postgresql restic systemd-sysv)
 ci_packages=(buildah caddy chromium-headless-shell docker-registry haproxy musl-tools nats-server nginx
-	prometheus redis-server skopeo strace xfsprogs)
+	prometheus redis-server runc skopeo strace xfsprogs)
 all_packages=(mmdebstrap openssh-server qemu-user-static rpm sudo)
 
 installed() {

@@ -48,6 +48,7 @@ func rules() []rule {
 		newRule(ci, "the feed in Debian's NATS", `registration/natstest\..*`, "nats-server"),
 		newRule(ci, "JavaScript clients", `graph/transport/audit\..*`, "node"),
 		newRule(ci, "the hosts of the tests", `internal/test/testhost\..*`, "root"),
+		newRule(ci, "a comparison with runc", `agent/nspawn\.TestDocker_.*`, "root", "runc", "gcc"),
 		newRule(ci, "the driver on booted hosts", `agent/nspawn\.Test(Systemd.*|Payload_BootsSystemd)`, "root"),
 		newRule(quick, "a take-over", `server\.TestSeveral_AnotherTakesOver`),
 		newRule(ci, "elections in real time", `server\.TestSeveral.*|registration\.TestCluster_.*`),

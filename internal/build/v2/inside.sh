@@ -16,6 +16,9 @@ run() { # name, command
 }
 for script in /v2/scripts/*; do
 	run "${script##*/}" --setenv=MUSTER=/v2/muster "$script"
+	for bridge in $(ip -brief link show type bridge | cut -d' ' -f1); do # the next script needs its subnet
+		ip link delete "$bridge"
+	done
 done
 if [ -n "$tests" ]; then
 	run "cgroups" /v2/cgroup.test -test.v -test.run='OnThisHost|V2'

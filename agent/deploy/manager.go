@@ -201,6 +201,9 @@ func (m *Manager) look(ref driver.ProcessRef) {
 	u := m.units[model.ServiceID(ref.Name)]
 	m.mu.Unlock()
 	if u != nil {
+		if status, kept := m.supervisor.Status(ref); kept {
+			u.noteKill(status)
+		}
 		u.nudge()
 	}
 }

@@ -70,6 +70,7 @@ type unit struct {
 	gone     bool                     // the service has been removed completely
 	checking *checking                // nil: no checks run
 	made     string                   // SHA-256 checksum of the artifact; empty: unknown, or none
+	killed   string                   // reason of a kill after the grace period, until a report of the removal has it
 
 	// Only the unit's goroutine uses these.
 	deployed int64     // generation whose files are in place, or that needs none
@@ -220,10 +221,21 @@ func (u *unit) remove(ctx context.Context, w wanted) time.Duration {
 		return removeRetry
 	}
 	u.mu.Lock()
-	u.gone, u.known = true, false
+	u.gone = u.killed == "" // else the next report wakes the unit
+	u.known = false
 	u.mu.Unlock()
 	u.m.o.Changed()
 	return 0
+}
+
+// noteKill remembers whether the process was killed after its grace period, because its removal deletes its status.
+func (u *unit) noteKill(status proc.Status) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.killed = ""
+	if status.Overdue {
+		u.killed = status.Reason
+	}
 }
 
 // removeRetry is the pause before files that could not be deleted are tried again.
@@ -415,11 +427,17 @@ func (u *unit) report(machine string) (model.ServiceReportInput, bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if s := u.want.service; s != nil && s.Desired == model.WantTerminated && !u.gone && u.want.machine == machine {
+		reason := u.killed
+		if reason != "" {
+			u.killed = ""
+			u.nudge()
+		}
 		return model.ServiceReportInput{
 			ID:         u.id,
 			Generation: s.Generation,
 			Status:     model.ServiceRemoving,
 			Health:     model.HealthUnknown,
+			Reason:     reason,
 		}, true
 	}
 	if !u.known || u.machine != machine {

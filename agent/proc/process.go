@@ -3,7 +3,6 @@ package proc
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -179,7 +178,7 @@ func (k *keeper) halt(ctx context.Context, w want) error {
 	status := k.describe(p, Stopped, p.Reason)
 	if p.Overdue {
 		status.Overdue = true
-		status.Reason = fmt.Sprintf("it was killed, because it had not ended %s after its stop signal", w.stop.Grace)
+		status.Reason = model.KilledAfterGrace(w.stop.Grace)
 		if !k.current().Overdue {
 			k.s.o.Logger.Warn("a process was killed after its grace period", "process", k.ref.String())
 		}

@@ -171,6 +171,9 @@ func (h *harboured) settings(t *testing.T) {
 	h.muster("service", "stop", s.ID, "--wait") // as process 1, sleep ignores the signal
 	says(t, h.muster("why", s.ID), "it was killed, because it had not ended 1s after its stop signal")
 	h.remove(s)
+	h.muster("deploy", "deaf", "--image", "shell", "--init=false", "--stop-grace", "1s", "--stable-for", "1s", "--drain-for", "0s", "--wait")
+	h.muster("app", "stop", "deaf", "--wait")
+	says(t, h.muster("why", "deaf"), "was stopped, it was killed")
 	h.refused([]string{"service", "deploy", "set", "--type", "NANO", "--image", "shell", "--device", "/dev/zero"}, "/dev/zero")
 }
 

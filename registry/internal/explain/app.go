@@ -27,6 +27,7 @@ func (e Explainer) App(a *model.App) *model.Why {
 		w.because("all of its replicas run release %d and are healthy", a.CurrentRelease)
 	}
 	sick := w.replicas(a)
+	w.explainLastKill(a)
 	for _, o := range e.Facts.VolumeRecordsOf(a) {
 		for _, kept := range o.Kept {
 			w.because("a restore has kept the former data of %s as %s on %s", o.Name, kept.Name, kept.Node)

@@ -20,13 +20,26 @@ func (f *finder) observe(i *model.Instance, m *model.InstanceReportInput) {
 	runs := m.Status == model.Running && reportedStatus(i, m) == model.Running && i.Desired == model.WantRunning
 	for k := range m.Services {
 		s := f.present[m.Services[k].ID]
-		if s == nil || s.InstanceID != i.ID || s.Status == model.ServiceRemoving || s.Status == model.ServiceUnknown {
+		if s == nil || s.InstanceID != i.ID || s.Status == model.ServiceUnknown {
+			continue
+		}
+		if s.Status == model.ServiceRemoving {
+			recordKill(f.w, s, m.Services[k].Reason)
 			continue
 		}
 		s = f.caughtUp(s, m, &m.Services[k])
 		if runs {
 			f.r.observeService(f.w, i, s, &m.Services[k])
 		}
+	}
+}
+
+// recordKill stores that a service which is being removed did not stop in time, if the reported reason says so.
+func recordKill(w *Writes, s *model.Service, reason string) {
+	if model.IsKilledAfterGrace(reason) && !model.IsKilledAfterGrace(s.StatusReason) {
+		next := s.Clone()
+		next.StatusReason = model.Printable(reason, model.MaxReasonBytes)
+		w.Service(next, next.StatusReason)
 	}
 }
 
@@ -49,7 +62,11 @@ func (r *Registry) endServices(v View, w *Writes, i *model.Instance, gone func(*
 			continue
 		}
 		next := s.Clone()
-		r.fleet.MarkRemoved(next, "its node confirmed that it is gone")
+		reason := "its node confirmed that it is gone"
+		if model.IsKilledAfterGrace(s.StatusReason) {
+			reason = s.StatusReason
+		}
+		r.fleet.MarkRemoved(next, reason)
 		r.fleet.CheckOutputs.Forget(s.ID)
 		w.Service(next, next.StatusReason)
 		if s.OwnsInstance && i.Status != model.Terminating {

@@ -41,7 +41,7 @@ func (d *Driver) Resolver() (string, error) {
 	return string(text), nil
 }
 
-// withDNS replaces the name servers, search domains and options of a resolv.conf by those that the settings have.
+// withDNS replaces the name servers, search domains and options of a resolv.conf if the settings have any.
 func withDNS(text string, s model.Runtime) string {
 	replace := func(values []string, separator string, keywords ...string) {
 		if len(values) == 0 {

@@ -25,7 +25,7 @@ func orZero[T any](setting *T) (value T) {
 	return value
 }
 
-// planSettings records what the runtime settings of a machine need from the node. It refuses those that would have no
+// planSettings records what the runtime settings of a machine need from the node. It refuses a setting without an
 // effect.
 func (d *Driver) planSettings(r *record) (err error) {
 	s := r.Spec.Runtime

@@ -5,7 +5,7 @@ import "encoding/binary"
 // Profile is the name of the AppArmor profile of instances.
 const Profile = "muster-instance"
 
-// Policy is what muster-init applies to an instance. A supervisor writes it beside its own copy of the program, so the
+// Policy configures muster-init for an instance. A supervisor writes it beside its own copy of the program, so the
 // format may change.
 type Policy struct {
 	Own      uint64 // capabilities that muster-init keeps

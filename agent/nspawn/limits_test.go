@@ -146,7 +146,7 @@ func TestLimits_EveryType(t *testing.T) {
 				t.Errorf("%d %%: %s is %q, %v, want %s", c.percent, file, text, err, want)
 			}
 			if isV2() { // systemd-nspawn divides the group, and can hand its controllers down
-				dir = filepath.Join(dir, "payload/init.scope")
+				dir = filepath.Join(dir, "payload")
 				text, err := os.ReadFile(filepath.Join(dir, "cgroup.controllers"))
 				if err != nil || !strings.Contains(string(text), "cpu") || !strings.Contains(string(text), "memory") {
 					t.Errorf("%s has the controllers %q, %v", dir, text, err)
@@ -185,6 +185,9 @@ func TestLimits_AreVisibleToPrograms(t *testing.T) {
 		}
 		if got := runScript(t, d, spec.Machine, showLimits); got != all {
 			t.Errorf("exec in the %s reads %q", spec.Hostname, got)
+		}
+		if got := runScript(t, d, spec.Machine, strings.Replace(showLimits, "/self/", "/1/", 1)); got != all {
+			t.Errorf("process 1 of the %s now has %q", spec.Hostname, got)
 		}
 	}
 	if groups, _ := os.ReadFile("/proc/self/cgroup"); isV2() && strings.Count(string(groups), "\n") != 1 {

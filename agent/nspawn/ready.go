@@ -65,7 +65,7 @@ func (s *supervisor) showLimits() error {
 	if err := r.Group.LimitPayload(r.Limits); err != nil || r.Boot { // systemd divides its group itself
 		return err
 	}
-	return r.Group.DividePayload(r.Limits)
+	return r.Group.PreparePayload()
 }
 
 // inGroup identifies the leader and checks that it is in the machine's cgroup. A process that ends leaves its cgroup a

@@ -53,7 +53,11 @@ func (g Group) Create() error {
 		}
 	}
 	if g.V2 {
-		if err := g.delegate(); err != nil {
+		err := g.delegate()
+		if errors.Is(err, unix.EBUSY) && g.Inner && filepath.Base(g.Parent().Dirs[unified]) == payloadGroup {
+			err = g.vacatePayload()
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -66,27 +66,37 @@ func (g Group) LimitPayload(l Limits) error {
 	return payload.Create()
 }
 
-// DividePayload moves the processes of a machine from the root of its cgroup namespace into a group below it, because
-// only a group without processes can have groups with limits. On v1 it does nothing.
-func (g Group) DividePayload(l Limits) (err error) {
+// PreparePayload makes ForProcess choose groups inside the cgroup namespace of a machine that does not boot.
+func (g Group) PreparePayload() error {
 	if !g.V2 {
 		return nil
 	}
-	payload := g.Below(payloadGroup)
-	leaf := payload.Below(initGroup)
-	leaf.Limits = l
-	defer func() { err = errors.Join(err, payload.Thaw()) }()
-	// Frozen, they neither fork nor see the new group without its limits.
-	if err := errors.Join(g.HoldPayload(), os.MkdirAll(leaf.Dirs[unified], 0o755)); err != nil {
+	return os.MkdirAll(g.Below(payloadGroup).Below(initGroup).Dirs[unified], 0o755)
+}
+
+// vacatePayload moves the processes of the payload group above g into initGroup, because only a group without processes
+// can have groups with limits. This waits for the first service or command: a program that is moved while it starts
+// could miss its limits.
+func (g Group) vacatePayload() error {
+	payload := g.Parent()
+	from, to := payload.Dirs[unified], payload.Below(initGroup).Dirs[unified]
+	var err error = unix.EBUSY
+	for end := time.Now().Add(5 * time.Second); errors.Is(err, unix.EBUSY) && time.Now().Before(end); {
+		pids, _ := os.ReadFile(filepath.Join(from, "cgroup.procs"))
+		for pid := range strings.FieldsSeq(string(pids)) {
+			_ = write(filepath.Join(to, "cgroup.procs"), pid) // it may be ending; delegate notices the others
+		}
+		if err = g.delegate(); err != nil {
+			time.Sleep(time.Millisecond)
+		}
+	}
+	if err != nil {
 		return err
 	}
-	for deadline := time.Now().Add(5 * time.Second); ; time.Sleep(time.Millisecond) {
-		pids, _ := os.ReadFile(filepath.Join(payload.Dirs[unified], "cgroup.procs"))
-		for pid := range strings.FieldsSeq(string(pids)) {
-			_ = write(filepath.Join(leaf.Dirs[unified], "cgroup.procs"), pid) // it may be ending; Create notices others
-		}
-		if err := leaf.Create(); !errors.Is(err, unix.EBUSY) || time.Now().After(deadline) {
-			return err
+	for _, s := range append(g.space(Limits{}), g.cpu(Limits{})...) {
+		if value, missing := os.ReadFile(filepath.Join(from, s.file)); missing == nil {
+			err = errors.Join(err, write(filepath.Join(to, s.file), string(value)))
 		}
 	}
+	return err
 }

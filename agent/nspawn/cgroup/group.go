@@ -64,7 +64,11 @@ func (g Group) Create() error {
 	if g.Limits == (Limits{}) {
 		return nil
 	}
-	return errors.Join(g.LimitSpace(g.Limits), g.LimitCPU(g.Limits))
+	// A booted systemd may turn off the controller at any time. The quota of the machine still binds.
+	if err := g.LimitCPU(g.Limits); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return g.LimitSpace(g.Limits)
 }
 
 // delegate enables the controllers for the group, level by level from Base.

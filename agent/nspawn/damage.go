@@ -128,7 +128,8 @@ func (d *Driver) Mend(ctx context.Context, spec driver.Spec) error {
 	if err := m.write("machine.json", r); err != nil {
 		return err
 	}
-	d.opts.Logger.Warn("the damaged record of an instance was repaired", "machine", m.name, "file", m.path("machine.json"), "err", damage)
+	d.opts.Logger.Warn("the damaged record of an instance was repaired", "machine", m.name, "file",
+		m.path("machine.json"), "err", damage)
 	return nil
 }
 
@@ -151,7 +152,7 @@ func (d *Driver) processRecord(ctx context.Context, at machine) (r serviceRecord
 	p, _ := in.progress() // an error means that it does not run
 	return serviceRecord{
 		Spec: driver.ProcessSpec{ProcessRef: ref}, Leader: p.Leader, HostBoot: owner.HostBoot,
-		Group: owner.Group.Below(processGroup + ref.Name), Aside: owner.aside(),
+		Group: owner.groupFor(processGroup + ref.Name), Aside: owner.aside(),
 	}, damage, nil
 }
 

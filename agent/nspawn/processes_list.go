@@ -93,6 +93,7 @@ func observeService(at machine) (s driver.ProcessStatus, lost bool, err error) {
 	}
 	s.State, s.PID, s.ExitCode = driver.Exited, 0, e.Code
 	s.Reason, s.OOM, s.Cause, s.Ended = e.Reason, e.OOM, e.Cause, e.Ended
+	s.Overdue = e.Cause == driver.Stopped && at.has(overdueFile)
 	s.Output, err = at.output()
 	return s, mend || at.unsaved(), err
 }
@@ -225,7 +226,9 @@ func (d *Driver) ReadProcessLog(_ context.Context, ref driver.ProcessRef, r driv
 // WatchProcesses implements driver.Processes, as Watch does for machines.
 func (d *Driver) WatchProcesses(ctx context.Context) <-chan driver.ProcessRef {
 	out := make(chan driver.ProcessRef)
-	names := d.watchLocks(ctx, filepath.Join(d.opts.StateDir, "processes", "locks"), func() ([]string, error) { return d.serviceNames("") })
+	names := d.watchLocks(ctx, filepath.Join(d.opts.StateDir, "processes", "locks"), func() ([]string, error) {
+		return d.serviceNames("")
+	})
 	go func() {
 		defer close(out)
 		for name := range names {

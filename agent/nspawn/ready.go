@@ -15,8 +15,10 @@ import (
 )
 
 // ignoredRemedy is the advice for hosts whose systemd accepts limits but does not apply them.
-const ignoredRemedy = "the host's systemd does not enforce limits, as in a container whose cgroup v1 controllers are read-only: " +
-	"boot the host with cgroup v2 (kernel option systemd.unified_cgroup_hierarchy=1), or make the controllers below /sys/fs/cgroup writable before systemd starts"
+const ignoredRemedy = "the host's systemd does not enforce limits, " +
+	"as in a container whose cgroup v1 controllers are read-only: " +
+	"boot the host with cgroup v2 (kernel option systemd.unified_cgroup_hierarchy=1), " +
+	"or make the controllers below /sys/fs/cgroup writable before systemd starts"
 
 // notice handles a message from systemd-nspawn, which sets up the machine, reports its process 1 (the leader), and only
 // then executes the payload.
@@ -43,6 +45,9 @@ func (s *supervisor) limit(leader int) error {
 	if err := s.record.enforce(); err != nil {
 		return err
 	}
+	if err := s.showLimits(); err != nil {
+		return err
+	}
 	s.at(failpoint.SuperviseLimited)
 	now, err := s.inGroup(leader)
 	if err != nil {
@@ -52,6 +57,15 @@ func (s *supervisor) limit(leader int) error {
 	err = s.setProgress(s.progress)
 	s.at(failpoint.SuperviseLeader)
 	return err
+}
+
+// showLimits makes the limits visible in the machine.
+func (s *supervisor) showLimits() error {
+	r := s.record
+	if err := r.Group.LimitPayload(r.Limits); err != nil || r.Boot { // systemd divides its group itself
+		return err
+	}
+	return r.Group.PreparePayload()
 }
 
 // inGroup identifies the leader and checks that it is in the machine's cgroup. A process that ends leaves its cgroup a
@@ -103,6 +117,11 @@ func (r record) enforce() error {
 // settle checks whether the payload runs. systemd-nspawn reports READY before it executes the payload, so an error in
 // that follows later.
 func (s *supervisor) settle() error {
+	if s.frozen {
+		released, err := s.record.Group.ReleasePayload(s.record.Limits)
+		s.frozen = !released
+		return err
+	}
 	if !s.result.ready || s.result.running {
 		return nil
 	}
@@ -123,7 +142,7 @@ func (s *supervisor) settle() error {
 		s.progress.Payload = payload
 	}
 	s.result.running, s.progress.Running = true, true
-	s.progress.Capabilities = s.progress.Leader.capabilities()
+	s.progress.Capabilities = s.record.ofPrograms(s.progress.Leader.capabilities())
 	if err := s.setProgress(s.progress); err != nil {
 		return err
 	}

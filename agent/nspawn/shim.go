@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/failpoint"
+	"github.com/muster-cloud/muster/agent/network"
 	"github.com/muster-cloud/muster/internal/thread"
 	"github.com/muster-cloud/muster/model"
 )
@@ -42,6 +43,7 @@ type supervisor struct {
 	ready    *os.File  // pipe to the launching agent
 
 	entrypoint *initChild // nil: muster-init has started none for this supervisor
+	frozen     bool       // the machine waits until its cgroup shows its limits
 }
 
 // Shim is the hidden command `muster shim VERB DIR`: the supervisor of a machine, or of a process in one. It returns
@@ -156,7 +158,7 @@ func (s *supervisor) run() error {
 	if err := rootfs(s.path("root")).complete(s.record); err != nil {
 		return err
 	}
-	if err := s.setResolver(s.record.ResolvConf); err != nil {
+	if err := s.setResolver(s.record); err != nil {
 		return err
 	}
 	s.at(failpoint.SuperviseMounted)
@@ -202,6 +204,15 @@ func (s *supervisor) start() error {
 		defer listener.Close()
 		s.cmd.Stdin, s.cmd.Env = listener, append(s.cmd.Env, "SYSTEMD_NSPAWN_TMPFS_TMP=0") // /tmp is the image's
 	}
+	if s.record.Group.V2 && !s.record.Boot { // for an image without systemd, the default is a v1 hierarchy
+		s.cmd.Env = append(s.cmd.Env, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1")
+		s.frozen = s.record.Init == nil
+	}
+	if s.frozen {
+		if err := s.record.Group.HoldPayload(); err != nil {
+			return err
+		}
+	}
 	if err := s.startInGroup(); err != nil {
 		return fmt.Errorf("start systemd-nspawn: %w", err)
 	}
@@ -215,12 +226,31 @@ func (s *supervisor) start() error {
 // "supervisor" inside it, as systemd-nspawn does too, so that controllers can be enabled for the payload.
 func (s *supervisor) startInGroup() error {
 	if s.record.Unit != "" {
-		return errors.Join(s.cmd.Start(), s.record.Group.StepAside("supervisor"))
+		return errors.Join(s.startInNetwork(), s.record.Group.StepAside("supervisor"))
 	}
 	if err := s.record.Group.Join(os.Getpid()); err != nil {
 		return err
 	}
-	return errors.Join(s.cmd.Start(), s.record.Supervisors.Join(os.Getpid()))
+	return errors.Join(s.startInNetwork(), s.record.Supervisors.Join(os.Getpid()))
+}
+
+// startInNetwork starts the command in the machine's network namespace. systemd-nspawn mounts /sys before it enters
+// that itself, and /sys would show the interfaces of the node.
+func (s *supervisor) startInNetwork() error {
+	if s.record.Spec.Addr == "" {
+		return s.cmd.Start()
+	}
+	namespace, err := os.Open(network.Namespace(s.name))
+	if err != nil {
+		return err
+	}
+	defer namespace.Close()
+	return thread.Run(func() error {
+		if err := unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err != nil {
+			return fmt.Errorf("enter its network: %w", err)
+		}
+		return s.cmd.Start()
+	})
 }
 
 // await handles signals and notices until systemd-nspawn has ended. wait has to block until then.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/binary"
 	"errors"
 	"os"
 	"runtime"
@@ -23,35 +22,54 @@ const (
 // the filter while it has CAP_SYS_ADMIN saves no_new_privs, so that set-user-id programs work as in Docker.
 func confine() error {
 	runtime.LockOSThread()
-	policy, err := os.ReadFile(pid1.Policy)
+	policy, err := readPolicy()
 	if err != nil {
 		return err
 	}
-	if len(policy) < 16 {
-		return errors.New("the policy is damaged")
+	if policy.AppArmor {
+		if err := os.WriteFile("/proc/thread-self/attr/apparmor/exec", []byte("exec "+pid1.Profile), 0); err != nil {
+			return err
+		}
 	}
-	keep, code := binary.NativeEndian.Uint64(policy), policy[8:]
+	code := policy.Filter
 	filter := syscall.SockFprog{Len: uint16(len(code) / 8), Filter: (*syscall.SockFilter)(unsafe.Pointer(&code[0]))}
 	_, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL,
 		syscall.PR_SET_SECCOMP, seccompFilter, uintptr(unsafe.Pointer(&filter)))
 	if errno != 0 {
 		return os.NewSyscallError("filter system calls", errno)
 	}
-	if errno := dropCapabilities(keep); errno != 0 {
+	if errno := dropCapabilities(policy.Own); errno != 0 {
 		return os.NewSyscallError("drop capabilities", errno)
 	}
 	return syscall.Exec(pid1.Program, []string{"muster-init"}, nil)
 }
 
-func dropCapabilities(keep uint64) syscall.Errno {
+func readPolicy() (pid1.Policy, error) {
+	text, err := os.ReadFile(pid1.PolicyFile)
+	policy, ok := pid1.ParsePolicy(text)
+	if err == nil && !ok {
+		err = errors.New("the policy is damaged")
+	}
+	return policy, err
+}
+
+// dropBounding removes capabilities from the bounding set of this thread. Programs that it executes cannot have them.
+func dropBounding(drop uint64) syscall.Errno {
 	for n := range 64 {
-		if keep>>n&1 == 1 {
+		if drop>>n&1 == 0 {
 			continue
 		}
 		_, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_CAPBSET_DROP, uintptr(n), 0)
 		if errno != 0 && errno != syscall.EINVAL { // the kernel does not have it
 			return errno
 		}
+	}
+	return 0
+}
+
+func dropCapabilities(keep uint64) syscall.Errno {
+	if errno := dropBounding(^keep); errno != 0 {
+		return errno
 	}
 	if _, _, errno := syscall.RawSyscall6(syscall.SYS_PRCTL, prCapAmbient, prCapAmbientClear, 0, 0, 0, 0); errno != 0 {
 		return errno

@@ -109,6 +109,8 @@ models:
     model: github.com/muster-cloud/muster/model.RegistryLogin
   PublishInput:
     model: github.com/muster-cloud/muster/model.Published
+  PortMappingInput:
+    model: github.com/muster-cloud/muster/model.PortMapping
   CheckInput:
     model: github.com/muster-cloud/muster/model.Check
   CheckResultInput:

@@ -13,13 +13,15 @@ const MaxStopGrace = time.Hour
 type Runtime struct {
 	// StopGrace is the time between the stop signal and the kill; nil: the agent's --stop-grace.
 	StopGrace *time.Duration `json:"stopGrace,omitzero" feature:"stop-grace"`
+	// Ports are the node ports of a service for which Publish is not enough.
+	Ports []PortMapping `json:"ports,omitzero" feature:"port-lists"`
 }
 
 func (r Runtime) validate() error {
 	if d := r.StopGrace; d != nil && (*d < 0 || *d > MaxStopGrace) {
 		return InvalidField("runtime.stopGrace", "%s is not between 0s and %s", *d, MaxStopGrace)
 	}
-	return nil
+	return checkPorts("runtime.ports", r.Ports)
 }
 
 // StopGraceOr returns StopGrace, or fallback if it is not set.

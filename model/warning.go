@@ -17,6 +17,8 @@ type Warning struct {
 
 // The codes of warnings.
 const (
+	// WarnPortTarget: a node port leads to the image's default port, although the image exposes its number too.
+	WarnPortTarget = "PORT_TARGET"
 	// WarnVolumeShared: a volume has more than one writer, or has the data of another app.
 	WarnVolumeShared = "VOLUME_SHARED"
 	// WarnVolumeLeftBehind: a path no longer has the volume or host directory that it had.
@@ -34,6 +36,7 @@ const (
 // WarningCodes returns the codes that DeployAppInput.Acknowledge accepts.
 func WarningCodes() []string {
 	return []string{
+		WarnPortTarget,
 		WarnVolumeAtTmp, WarnVolumeHidden, WarnVolumeLeftBehind, WarnVolumeNotBackedUp, WarnVolumeNotMigrated,
 		WarnVolumeShared,
 	}

@@ -1111,10 +1111,17 @@ func (v *DeployAppResponse) GetDeployApp() *DeployAppDeployAppDeployAppPayload {
 //
 // The result of `deployService`.
 type DeployServiceDeployServiceDeployServicePayload struct {
+	// The effects of its ports that may be unexpected. Its instance has the warnings about volumes.
+	Warnings []model.Warning `json:"warnings"`
 	// The service.
 	Service *Service `json:"service"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
+}
+
+// GetWarnings returns DeployServiceDeployServiceDeployServicePayload.Warnings, and is useful for accessing the field via an interface.
+func (v *DeployServiceDeployServiceDeployServicePayload) GetWarnings() []model.Warning {
+	return v.Warnings
 }
 
 // GetService returns DeployServiceDeployServiceDeployServicePayload.Service, and is useful for accessing the field via an interface.
@@ -3999,7 +4006,7 @@ type ReleaseSpec struct {
 	Runtime model.Runtime `json:"-"`
 	// The port in the instance; 0 for none.
 	Port int `json:"port"`
-	// The port of the node; null for none.
+	// The first port of the node that is forwarded to `port`; null for none.
 	Publish *model.Published `json:"publish"`
 	// The health checks.
 	Checks []model.Check `json:"-"`
@@ -5554,7 +5561,7 @@ type Service struct {
 	Runtime model.Runtime `json:"-"`
 	// The port of the service in the instance; 0 for none.
 	Port int `json:"port"`
-	// The port of the node that is forwarded to the service; null for none.
+	// The first port of the node that is forwarded to `port`; null for none.
 	Publish *model.Published `json:"publish"`
 	// The health checks of the service.
 	Checks []model.Check `json:"-"`
@@ -9759,6 +9766,14 @@ fragment Release on Release {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 `
 
@@ -9900,6 +9915,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -10444,6 +10467,14 @@ fragment Release on Release {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 `
 
@@ -10476,6 +10507,12 @@ func DeployApp(
 const DeployService_Operation = `
 mutation DeployService ($input: DeployServiceInput!) {
 	deployService(input: $input) {
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
 		service {
 			... Service
 		}
@@ -10586,6 +10623,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -12840,6 +12885,14 @@ fragment PageInfo on PageInfo {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -13814,6 +13867,14 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 `
 
@@ -14482,6 +14543,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -14954,6 +15023,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -15199,6 +15276,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -15400,6 +15485,14 @@ fragment Release on Release {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 `
 
@@ -15631,6 +15724,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -16172,6 +16273,14 @@ fragment Release on Release {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 `
 
@@ -16670,6 +16779,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -17071,6 +17188,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -17370,6 +17495,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -18218,6 +18351,14 @@ fragment Evidence on Evidence {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 `
 
@@ -18742,6 +18883,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason

@@ -401,6 +401,7 @@ type ComplexityRoot struct {
 	DeployServicePayload struct {
 		Revision func(childComplexity int) int
 		Service  func(childComplexity int) int
+		Warnings func(childComplexity int) int
 	}
 
 	DeregisterPayload struct {
@@ -945,6 +946,15 @@ type ComplexityRoot struct {
 		Volume     func(childComplexity int) int
 	}
 
+	PortMapping struct {
+		Address  func(childComplexity int) int
+		Assigned func(childComplexity int) int
+		Count    func(childComplexity int) int
+		Port     func(childComplexity int) int
+		Protocol func(childComplexity int) int
+		Target   func(childComplexity int) int
+	}
+
 	Published struct {
 		Address  func(childComplexity int) int
 		Port     func(childComplexity int) int
@@ -1128,6 +1138,7 @@ type ComplexityRoot struct {
 		NodeID             func(childComplexity int) int
 		NodeSelector       func(childComplexity int) int
 		Port               func(childComplexity int) int
+		Ports              func(childComplexity int) int
 		Publish            func(childComplexity int) int
 		RegisterWhenStable func(childComplexity int) int
 		RequireReachable   func(childComplexity int) int
@@ -1280,6 +1291,7 @@ type ComplexityRoot struct {
 	}
 
 	Runtime struct {
+		Ports     func(childComplexity int) int
 		StopGrace func(childComplexity int) int
 	}
 
@@ -1353,6 +1365,7 @@ type ComplexityRoot struct {
 		OwnsInstance         func(childComplexity int) int
 		PID                  func(childComplexity int) int
 		Port                 func(childComplexity int) int
+		Ports                func(childComplexity int) int
 		Publish              func(childComplexity int) int
 		RegisterWhenStable   func(childComplexity int) int
 		RegistrationProblems func(childComplexity int) int
@@ -3417,6 +3430,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.DeployServicePayload.Service(childComplexity), true
+	case "DeployServicePayload.warnings":
+		if e.ComplexityRoot.DeployServicePayload.Warnings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DeployServicePayload.Warnings(childComplexity), true
 
 	case "DeregisterPayload.registration":
 		if e.ComplexityRoot.DeregisterPayload.Registration == nil {
@@ -6082,6 +6101,43 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.PlannedVolume.Volume(childComplexity), true
 
+	case "PortMapping.address":
+		if e.ComplexityRoot.PortMapping.Address == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PortMapping.Address(childComplexity), true
+	case "PortMapping.assigned":
+		if e.ComplexityRoot.PortMapping.Assigned == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PortMapping.Assigned(childComplexity), true
+	case "PortMapping.count":
+		if e.ComplexityRoot.PortMapping.Count == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PortMapping.Count(childComplexity), true
+	case "PortMapping.port":
+		if e.ComplexityRoot.PortMapping.Port == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PortMapping.Port(childComplexity), true
+	case "PortMapping.protocol":
+		if e.ComplexityRoot.PortMapping.Protocol == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PortMapping.Protocol(childComplexity), true
+	case "PortMapping.target":
+		if e.ComplexityRoot.PortMapping.Target == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PortMapping.Target(childComplexity), true
+
 	case "Published.address":
 		if e.ComplexityRoot.Published.Address == nil {
 			break
@@ -7075,6 +7131,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ReleaseSpec.Port(childComplexity), true
+	case "ReleaseSpec.ports":
+		if e.ComplexityRoot.ReleaseSpec.Ports == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Ports(childComplexity), true
 	case "ReleaseSpec.publish":
 		if e.ComplexityRoot.ReleaseSpec.Publish == nil {
 			break
@@ -7562,6 +7624,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.RotateCertificateAuthorityPayload.Revision(childComplexity), true
 
+	case "Runtime.ports":
+		if e.ComplexityRoot.Runtime.Ports == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.Ports(childComplexity), true
 	case "Runtime.stopGrace":
 		if e.ComplexityRoot.Runtime.StopGrace == nil {
 			break
@@ -7903,6 +7971,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Service.Port(childComplexity), true
+	case "Service.ports":
+		if e.ComplexityRoot.Service.Ports == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Service.Ports(childComplexity), true
 	case "Service.publish":
 		if e.ComplexityRoot.Service.Publish == nil {
 			break
@@ -9601,6 +9675,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("NodeConditionInput", ec.unmarshalInputNodeConditionInput),
 			graphql.NewInputUnmarshaler("NodeFilter", ec.unmarshalInputNodeFilter),
 			graphql.NewInputUnmarshaler("PauseRolloutInput", ec.unmarshalInputPauseRolloutInput),
+			graphql.NewInputUnmarshaler("PortMappingInput", ec.unmarshalInputPortMappingInput),
 			graphql.NewInputUnmarshaler("PublishInput", ec.unmarshalInputPublishInput),
 			graphql.NewInputUnmarshaler("PullImageInput", ec.unmarshalInputPullImageInput),
 			graphql.NewInputUnmarshaler("RecoverAppInput", ec.unmarshalInputRecoverAppInput),
@@ -11668,8 +11743,10 @@ type Service {
   dir: String!
   "The port of the service in the instance; 0 for none."
   port: Int!
-  "The port of the node that is forwarded to the service; null for none."
+  "The first port of the node that is forwarded to ` + "`" + `port` + "`" + `; null for none."
   publish: Published
+  "All ports of the node that are forwarded to the service."
+  ports: [PortMapping!]!
   "The health checks of the service."
   checks: [Check!]!
   "The latest result of each health check."
@@ -11776,6 +11853,40 @@ input PublishInput {
   The IPv4 address of the node at which other hosts reach the port: 0.0.0.0 for all of its addresses, 127.0.0.1 for
   none, and empty (the default) for the setting of the node.
   """
+  address: String = ""
+}
+
+"A port of a node, or a range of them, that is forwarded to an instance."
+type PortMapping {
+  "The first port of the node; 0 while a free one is still to be chosen."
+  port: Int!
+  "The first port in the instance."
+  target: Int!
+  "The number of consecutive ports."
+  count: Int!
+  "The protocol."
+  protocol: PortProtocol!
+  "The address of the node, as in ` + "`" + `Published` + "`" + `."
+  address: String!
+  "Whether the server chose the port of the node. Replicas share only the other ports."
+  assigned: Boolean!
+}
+
+"A port of a node, or a range of them, to forward to an instance."
+input PortMappingInput {
+  "The first port of the node, from 1 to 65535; 0 (the default) for any free ports."
+  port: Int = 0
+  """
+  The first port in the instance; 0 (the default) for the port of the service. The default is the node port's number
+  instead for a range, and in a list of several mappings if the service has no port, a mapping has that port already, or
+  the image exposes one of the numbers without a target.
+  """
+  target: Int = 0
+  "The number of consecutive ports; 1 by default."
+  count: Int = 1
+  "The protocol; TCP by default."
+  protocol: PortProtocol = TCP
+  "The address of the node, as in ` + "`" + `PublishInput` + "`" + `."
   address: String = ""
 }
 
@@ -11950,12 +12061,19 @@ input RestartPolicyInput {
 type Runtime {
   "The time between the stop signal and the kill."
   stopGrace: Duration
+  "The node ports, unless ` + "`" + `port` + "`" + ` and ` + "`" + `publish` + "`" + ` describe them completely."
+  ports: [PortMapping!]
 }
 
 "Settings of a service or an app that its node applies. A node whose agent is too old for a field is not chosen."
 input RuntimeInput {
   "The time between the stop signal and the kill, up to 1h. The default is the agent's --stop-grace (10s)."
   stopGrace: Duration
+  """
+  The node ports, instead of ` + "`" + `publish` + "`" + `: at most 1,000, where each port of a range counts. The first target is the
+  default of ` + "`" + `port` + "`" + `. For an app, each of the two fields replaces the other.
+  """
+  ports: [PortMappingInput!]
 }
 
 "An entry that a service has in the discovery feed while it is stable."
@@ -12096,7 +12214,10 @@ input DeployServiceInput {
   files.
   """
   dir: String = ""
-  "The port of the service in the instance; 0 (the default) for none."
+  """
+  The port of the service in the instance; -1 for none. 0 (the default) is the first target of ` + "`" + `runtime.ports` + "`" + `, else the
+  port of the image, if any.
+  """
   port: Int = 0
   "The port of the node to forward to the service. Absent: none."
   publish: PublishInput
@@ -12139,6 +12260,8 @@ input DeployServiceInput {
 type DeployServicePayload {
   "The service."
   service: Service
+  "The effects of its ports that may be unexpected. Its instance has the warnings about volumes."
+  warnings: [Warning!]!
   "The revision at which the change was committed."
   revision: Int64!
 }
@@ -12149,10 +12272,12 @@ input RegisterServiceInput {
   instanceId: ID!
   "The name of the service, unique in its instance: 1 to 63 letters, digits, dots, hyphens and underscores."
   name: String!
-  "The port of the service in the instance; 0 (the default) for none."
+  "The port of the service in the instance; -1 for none. 0 (the default) is the first target of ` + "`" + `ports` + "`" + `, if any."
   port: Int = 0
   "The port of the node to forward to the service. Absent: none."
   publish: PublishInput
+  "The node ports, instead of ` + "`" + `publish` + "`" + `; as in ` + "`" + `RuntimeInput` + "`" + `."
+  ports: [PortMappingInput!]
   "The health checks, at most 16."
   checks: [CheckInput!]
   "The entries to publish in the discovery feed while the service is stable, at most 8."
@@ -12596,8 +12721,10 @@ type ReleaseSpec {
   stopSignal: String!
   "The port in the instance; 0 for none."
   port: Int!
-  "The port of the node; null for none."
+  "The first port of the node that is forwarded to ` + "`" + `port` + "`" + `; null for none."
   publish: Published
+  "All ports of the node."
+  ports: [PortMapping!]!
   "The health checks."
   checks: [Check!]!
   "The restart policy."
@@ -12721,7 +12848,7 @@ input DeployAppInput {
   dir: String
   "The signal that asks the process to end."
   stopSignal: String
-  "The port in the instance; default that of the image."
+  "The port in the instance; -1 for none. Default: the first target of ` + "`" + `runtime.ports` + "`" + `, else the port of the image."
   port: Int
   "The port of the node. The replicas on a node share a fixed port; with port 0, each gets its own."
   publish: PublishInput
@@ -12892,7 +13019,7 @@ enum VolumeUse {
 type Warning {
   """
   Identifies the effect: ` + "`" + `VOLUME_SHARED` + "`" + `, ` + "`" + `VOLUME_LEFT_BEHIND` + "`" + `, ` + "`" + `VOLUME_HIDDEN` + "`" + `, ` + "`" + `VOLUME_NOT_MIGRATED` + "`" + `,
-  ` + "`" + `VOLUME_NOT_BACKED_UP` + "`" + ` or ` + "`" + `VOLUME_AT_TMP` + "`" + `. Later versions may add codes.
+  ` + "`" + `VOLUME_NOT_BACKED_UP` + "`" + `, ` + "`" + `VOLUME_AT_TMP` + "`" + ` or ` + "`" + `PORT_TARGET` + "`" + `. Later versions may add codes.
   """
   code: String!
   "The effect, for people."
@@ -16153,6 +16280,8 @@ func (ec *executionContext) childFields_DeployServicePayload(ctx context.Context
 	switch field.Name {
 	case "service":
 		return ec.fieldContext_DeployServicePayload_service(ctx, field)
+	case "warnings":
+		return ec.fieldContext_DeployServicePayload_warnings(ctx, field)
 	case "revision":
 		return ec.fieldContext_DeployServicePayload_revision(ctx, field)
 	}
@@ -17113,6 +17242,24 @@ func (ec *executionContext) childFields_PlannedVolume(ctx context.Context, field
 	return nil, fmt.Errorf("no field named %q was found under type PlannedVolume", field.Name)
 }
 
+func (ec *executionContext) childFields_PortMapping(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "port":
+		return ec.fieldContext_PortMapping_port(ctx, field)
+	case "target":
+		return ec.fieldContext_PortMapping_target(ctx, field)
+	case "count":
+		return ec.fieldContext_PortMapping_count(ctx, field)
+	case "protocol":
+		return ec.fieldContext_PortMapping_protocol(ctx, field)
+	case "address":
+		return ec.fieldContext_PortMapping_address(ctx, field)
+	case "assigned":
+		return ec.fieldContext_PortMapping_assigned(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type PortMapping", field.Name)
+}
+
 func (ec *executionContext) childFields_Published(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "port":
@@ -17401,6 +17548,8 @@ func (ec *executionContext) childFields_ReleaseSpec(ctx context.Context, field g
 		return ec.fieldContext_ReleaseSpec_port(ctx, field)
 	case "publish":
 		return ec.fieldContext_ReleaseSpec_publish(ctx, field)
+	case "ports":
+		return ec.fieldContext_ReleaseSpec_ports(ctx, field)
 	case "checks":
 		return ec.fieldContext_ReleaseSpec_checks(ctx, field)
 	case "restart":
@@ -17701,6 +17850,8 @@ func (ec *executionContext) childFields_Runtime(ctx context.Context, field graph
 	switch field.Name {
 	case "stopGrace":
 		return ec.fieldContext_Runtime_stopGrace(ctx, field)
+	case "ports":
+		return ec.fieldContext_Runtime_ports(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Runtime", field.Name)
 }
@@ -17823,6 +17974,8 @@ func (ec *executionContext) childFields_Service(ctx context.Context, field graph
 		return ec.fieldContext_Service_port(ctx, field)
 	case "publish":
 		return ec.fieldContext_Service_publish(ctx, field)
+	case "ports":
+		return ec.fieldContext_Service_ports(ctx, field)
 	case "checks":
 		return ec.fieldContext_Service_checks(ctx, field)
 	case "checkResults":
@@ -27211,6 +27364,39 @@ func (ec *executionContext) fieldContext_DeployServicePayload_service(_ context.
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_Service(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _DeployServicePayload_warnings(ctx context.Context, field graphql.CollectedField, obj *DeployServicePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DeployServicePayload_warnings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
+			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_DeployServicePayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "DeployServicePayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Warning(ctx, field)
 		},
 	}
 	return fc, nil
@@ -39384,6 +39570,150 @@ func (ec *executionContext) fieldContext_PlannedVolume_sharedWith(_ context.Cont
 	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
 }
 
+func (ec *executionContext) _PortMapping_port(ctx context.Context, field graphql.CollectedField, obj *model.PortMapping) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PortMapping_port(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Port, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PortMapping_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Int")
+}
+
+func (ec *executionContext) _PortMapping_target(ctx context.Context, field graphql.CollectedField, obj *model.PortMapping) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PortMapping_target(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Target, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PortMapping_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Int")
+}
+
+func (ec *executionContext) _PortMapping_count(ctx context.Context, field graphql.CollectedField, obj *model.PortMapping) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PortMapping_count(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Count, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PortMapping_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Int")
+}
+
+func (ec *executionContext) _PortMapping_protocol(ctx context.Context, field graphql.CollectedField, obj *model.PortMapping) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PortMapping_protocol(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Protocol, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.PortProtocol) graphql.Marshaler {
+			return ec.marshalNPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortProtocol(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PortMapping_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "PortProtocol")
+}
+
+func (ec *executionContext) _PortMapping_address(ctx context.Context, field graphql.CollectedField, obj *model.PortMapping) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PortMapping_address(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Address, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PortMapping_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "String")
+}
+
+func (ec *executionContext) _PortMapping_assigned(ctx context.Context, field graphql.CollectedField, obj *model.PortMapping) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PortMapping_assigned(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Assigned, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_PortMapping_assigned(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Boolean")
+}
+
 func (ec *executionContext) _Published_port(ctx context.Context, field graphql.CollectedField, obj *model.Published) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -44364,6 +44694,39 @@ func (ec *executionContext) fieldContext_ReleaseSpec_publish(_ context.Context, 
 	return fc, nil
 }
 
+func (ec *executionContext) _ReleaseSpec_ports(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_ports(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Ports(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.PortMapping) graphql.Marshaler {
+			return ec.marshalNPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_ReleaseSpec_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ReleaseSpec",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PortMapping(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _ReleaseSpec_checks(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -46398,6 +46761,39 @@ func (ec *executionContext) fieldContext_Runtime_stopGrace(_ context.Context, fi
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Duration")
 }
 
+func (ec *executionContext) _Runtime_ports(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_ports(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Ports, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.PortMapping) graphql.Marshaler {
+			return ec.marshalOPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Runtime",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PortMapping(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _ScaleAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *ScaleAppPayload) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -47497,6 +47893,39 @@ func (ec *executionContext) fieldContext_Service_publish(_ context.Context, fiel
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_Published(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Service_ports(ctx context.Context, field graphql.CollectedField, obj *model.Service) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Service_ports(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Ports(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.PortMapping) graphql.Marshaler {
+			return ec.marshalNPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_Service_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Service",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PortMapping(ctx, field)
 		},
 	}
 	return fc, nil
@@ -59129,6 +59558,92 @@ func UnmarshalPauseRolloutInput(ctx context.Context, raw any) (PauseRolloutInput
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputPortMappingInput(ctx context.Context, obj any) (model.PortMapping, error) {
+	var it model.PortMapping
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["port"]; !present {
+		asMap["port"] = 0
+	}
+	if _, present := asMap["target"]; !present {
+		asMap["target"] = 0
+	}
+	if _, present := asMap["count"]; !present {
+		asMap["count"] = 1
+	}
+	if _, present := asMap["protocol"]; !present {
+		asMap["protocol"] = "TCP"
+	}
+	if _, present := asMap["address"]; !present {
+		asMap["address"] = ""
+	}
+
+	fieldsInOrder := [...]string{"port", "target", "count", "protocol", "address"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "port":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("port"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Port = data
+		case "target":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("target"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Target = data
+		case "count":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("count"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Count = data
+		case "protocol":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("protocol"))
+			data, err := ec.unmarshalOPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortProtocol(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Protocol = data
+		case "address":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("address"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Address = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalPortMappingInput unmarshals raw into the PortMappingInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalPortMappingInput(ctx context.Context, raw any) (model.PortMapping, error) {
+	var out model.PortMapping
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "PortMappingInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputPublishInput(ctx context.Context, obj any) (model.Published, error) {
 	var it model.Published
 	if obj == nil {
@@ -59668,7 +60183,7 @@ func (ec *executionContext) unmarshalInputRegisterServiceInput(ctx context.Conte
 		asMap["requestId"] = ""
 	}
 
-	fieldsInOrder := [...]string{"instanceId", "name", "port", "publish", "checks", "registerWhenStable", "stableFor", "requireReachable", "requestId"}
+	fieldsInOrder := [...]string{"instanceId", "name", "port", "publish", "ports", "checks", "registerWhenStable", "stableFor", "requireReachable", "requestId"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -59703,6 +60218,13 @@ func (ec *executionContext) unmarshalInputRegisterServiceInput(ctx context.Conte
 				return it, err
 			}
 			it.Publish = data
+		case "ports":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("ports"))
+			data, err := ec.unmarshalOPortMappingInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Ports = data
 		case "checks":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("checks"))
 			data, err := ec.unmarshalOCheckInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckᚄ(ctx, v)
@@ -61116,7 +61638,7 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"stopGrace"}
+	fieldsInOrder := [...]string{"stopGrace", "ports"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -61130,6 +61652,13 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 				return it, err
 			}
 			it.StopGrace = data
+		case "ports":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("ports"))
+			data, err := ec.unmarshalOPortMappingInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Ports = data
 		}
 	}
 	return it, nil
@@ -64734,6 +65263,11 @@ func (ec *executionContext) _DeployServicePayload(ctx context.Context, sel ast.S
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "warnings":
+			out.Values[i] = ec._DeployServicePayload_warnings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		case "revision":
 			out.Values[i] = ec._DeployServicePayload_revision(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
@@ -68319,6 +68853,64 @@ func (ec *executionContext) _PlannedVolume(ctx context.Context, sel ast.Selectio
 	return out
 }
 
+var portMappingImplementors = []string{"PortMapping"}
+
+func (ec *executionContext) _PortMapping(ctx context.Context, sel ast.SelectionSet, obj *model.PortMapping) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, portMappingImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("PortMapping")
+		case "port":
+			out.Values[i] = ec._PortMapping_port(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "target":
+			out.Values[i] = ec._PortMapping_target(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "count":
+			out.Values[i] = ec._PortMapping_count(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "protocol":
+			out.Values[i] = ec._PortMapping_protocol(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "address":
+			out.Values[i] = ec._PortMapping_address(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "assigned":
+			out.Values[i] = ec._PortMapping_assigned(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var publishedImplementors = []string{"Published"}
 
 func (ec *executionContext) _Published(ctx context.Context, sel ast.SelectionSet, obj *model.Published) graphql.Marshaler {
@@ -69513,6 +70105,11 @@ func (ec *executionContext) _ReleaseSpec(ctx context.Context, sel ast.SelectionS
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "ports":
+			out.Values[i] = ec._ReleaseSpec_ports(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		case "checks":
 			out.Values[i] = ec._ReleaseSpec_checks(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
@@ -70588,6 +71185,11 @@ func (ec *executionContext) _Runtime(ctx context.Context, sel ast.SelectionSet, 
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "ports":
+			out.Values[i] = ec._Runtime_ports(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -70971,6 +71573,11 @@ func (ec *executionContext) _Service(ctx context.Context, sel ast.SelectionSet, 
 		case "publish":
 			out.Values[i] = ec._Service_publish(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "ports":
+			out.Values[i] = ec._Service_ports(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "checks":
@@ -75330,6 +75937,31 @@ func (ec *executionContext) marshalNPlannedVolume2ᚖgithubᚗcomᚋmusterᚑclo
 	return ec._PlannedVolume(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalNPortMapping2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMapping(ctx context.Context, sel ast.SelectionSet, v model.PortMapping) graphql.Marshaler {
+	return ec._PortMapping(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx context.Context, sel ast.SelectionSet, v []model.PortMapping) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNPortMapping2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMapping(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalNPortMappingInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMapping(ctx context.Context, v any) (model.PortMapping, error) {
+	res, err := ec.unmarshalInputPortMappingInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortProtocol(ctx context.Context, v any) (model.PortProtocol, error) {
 	tmp, err := graphql.UnmarshalString(v)
 	res := model.PortProtocol(tmp)
@@ -77783,6 +78415,42 @@ func (ec *executionContext) marshalOPeers2ᚖgithubᚗcomᚋmusterᚑcloudᚋmus
 		return graphql.Null
 	}
 	return ec._Peers(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx context.Context, sel ast.SelectionSet, v []model.PortMapping) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNPortMapping2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMapping(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalOPortMappingInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx context.Context, v any) ([]model.PortMapping, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.PortMapping, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNPortMappingInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMapping(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
 }
 
 func (ec *executionContext) unmarshalOPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortProtocol(ctx context.Context, v any) (model.PortProtocol, error) {

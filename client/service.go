@@ -54,11 +54,23 @@ func (c *Client) AllServices(ctx context.Context, filter *model.ServiceFilter) i
 // DeployService creates a service and returns while its node deploys it. If input has no RequestID, the client sets
 // one, so that the call can be retried safely while the server is UNAVAILABLE.
 func (c *Client) DeployService(ctx context.Context, input model.DeployServiceInput) (*Service, error) {
+	s, _, err := c.DeployServiceWithWarnings(ctx, input)
+	return s, err
+}
+
+// DeployServiceWithWarnings does the same as DeployService, and also returns the warnings about the service's ports.
+func (c *Client) DeployServiceWithWarnings(
+	ctx context.Context, input model.DeployServiceInput,
+) (s *Service, warnings []model.Warning, err error) {
 	if input.RequestID == "" {
 		input.RequestID = rand.Text()
 	}
-	pick := func(r *operations.DeployServiceResponse) *Service { return orZero(r.DeployService).Service }
-	return repeat(ctx, c, newCall(operations.DeployService, input, pick))
+	pick := func(r *operations.DeployServiceResponse) *Service {
+		warnings = orZero(r.DeployService).Warnings
+		return orZero(r.DeployService).Service
+	}
+	s, err = repeat(ctx, c, newCall(operations.DeployService, input, pick))
+	return s, warnings, err
 }
 
 // RegisterService registers a process that already runs as a service. For retries, see DeployService.

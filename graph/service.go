@@ -44,7 +44,8 @@ func (r *mutationResolver) DeployService(ctx context.Context, input model.Deploy
 	if err != nil {
 		return nil, err
 	}
-	return &generated.DeployServicePayload{Service: s, Revision: revision}, nil
+	warnings := pointers(r.registry.PortWarnings(input))
+	return &generated.DeployServicePayload{Service: s, Revision: revision, Warnings: warnings}, nil
 }
 
 func (r *mutationResolver) RegisterService(ctx context.Context, input model.RegisterServiceInput) (*generated.RegisterServicePayload, error) {

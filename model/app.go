@@ -150,7 +150,7 @@ func ReplicaName(app string, number int) string {
 	return app + "-" + strconv.Itoa(number)
 }
 
-// SharedPort returns the app whose replicas on a node share the node port of the service, or "".
+// SharedPort returns the app whose replicas on a node share the fixed node ports of the service, or "".
 func (s *Service) SharedPort() AppID {
 	if s.Replica == nil || !s.FixedPort {
 		return ""

@@ -126,6 +126,7 @@ func (in *DeployAppInput) Validate() error {
 		in.RolloutSettings.validate(),
 		in.BackupSettings.validate(),
 		in.Runtime.validate(),
+		checkOnePortForm(in.Publish, in.Runtime.Ports),
 		checkEnv(in.Env),
 		checkTemporaryVolumes(in.TemporaryVolumes),
 		checkWarningCodes("acknowledge", in.Acknowledge),
@@ -219,6 +220,7 @@ func (in *DeployAppInput) Onto(s AppSettings, rollout RolloutSettings, env Map) 
 	if in.DeployURL != nil {
 		s.SHA256 = nil
 	}
+	s = in.withoutReplacedPorts(s)
 	merged := Map{}
 	maps.Copy(merged, env)
 	maps.Copy(merged, in.Env)

@@ -101,14 +101,19 @@ func (c *ImageConfig) WithLabels(labels Map) Map {
 // INVALID: a setting is missing that the image does not have either.
 func (in *DeployServiceInput) WithImage(image *Image) (DeployServiceInput, error) {
 	out := *in
+	var exposed []ImagePort
 	switch {
 	case image != nil && image.OCI != nil && !image.Boot && in.DeployURL == "":
+		exposed = image.OCI.Config.Ports
 		if out.runImage(&image.OCI.Config); len(out.Command) == 0 {
 			return out, InvalidField("command", "the image %s has no command; say what to run", image.Name)
 		}
 	case len(in.Entrypoint) > 0:
 		return out, InvalidField("entrypoint",
 			"it replaces the entrypoint of an OCI image, and this service runs none; give the whole command instead")
+	}
+	if err := out.resolvePorts(in.Port, exposed); err != nil {
+		return out, err
 	}
 	return out, out.validate()
 }
@@ -120,7 +125,8 @@ func (in *DeployServiceInput) runImage(c *ImageConfig) {
 	if port, err := strconv.ParseUint(in.Env["PORT"], 10, 16); err == nil && in.Port == 0 {
 		in.Port = int(port)
 	}
-	fits := func(p ImagePort) bool { return in.Publish == nil || in.Publish.Protocol == p.Protocol }
+	published := in.Ports()
+	fits := func(p ImagePort) bool { return len(published) == 0 || published[0].NodePort().Protocol == p.Protocol }
 	if i := slices.IndexFunc(c.Ports, fits); i >= 0 && in.Port == 0 {
 		in.Port = c.Ports[i].Port
 	}

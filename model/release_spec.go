@@ -89,7 +89,7 @@ func (s AppSettings) expose(in *DeployServiceInput, app *App) {
 		protocol = "udp"
 	}
 	if in.Port != 0 && protocol == "tcp" && s.Checks == nil && len(in.Checks) == 0 {
-		in.Checks = []Check{{Name: "tcp", Kind: TCPCheck, Interval: 5 * time.Second, Tries: 2}}
+		in.Checks = []Check{portCheck()}
 	}
 	if slices.ContainsFunc(in.Checks, func(c Check) bool { return c.Kind == HTTPCheck }) {
 		protocol = "http"
@@ -145,6 +145,7 @@ func (r *Release) Replica(number int) DeployServiceInput {
 	if number == 0 {
 		in.Command, in.Restart = r.BeforeDeploy, &RestartPolicy{When: RestartNever}
 		in.Port, in.Publish, in.Checks, in.RegisterWhenStable = 0, nil, nil, nil
+		in.Runtime.Ports = nil
 	}
 	return in
 }

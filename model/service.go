@@ -32,7 +32,7 @@ type Service struct {
 	User     string   `gorm:"column:user" json:"user"`
 	Dir      string   `gorm:"column:dir" json:"dir"`
 	Port     int      `gorm:"column:port" json:"port"` // port in the instance; 0: none
-	// Publish is the port of the node that is forwarded to the service; nil for none.
+	// Publish is the port of the node that is forwarded to Port; nil for none. See also Ports.
 	Publish *Published    `gorm:"column:publish;serializer:json" json:"publish"`
 	Checks  []Check       `gorm:"column:checks;serializer:json" json:"checks"`
 	Restart RestartPolicy `gorm:"column:restart;serializer:json" json:"restart"`
@@ -73,7 +73,7 @@ type Service struct {
 	// NeverPublished reports that the service has had no entry in the discovery feed so far, so it needs no drain. It
 	// is false if that is unknown, as for a service that was found on a node.
 	NeverPublished bool `gorm:"column:never_published" json:"neverPublished,omitempty"`
-	// FixedPort reports that the node port was requested by number. Other node ports rest after the service is removed.
+	// FixedPort reports that a node port was requested by number. Other node ports rest after the service is removed.
 	FixedPort bool `gorm:"column:fixed_port" json:"fixedPort,omitempty"`
 	// StopSignal is the signal that asks the process to end; empty: SIGTERM.
 	StopSignal string  `gorm:"column:stop_signal" json:"stopSignal,omitempty"`

@@ -67,7 +67,11 @@ func (in *DeployServiceInput) Validate() error {
 		_, err := in.WithImage(nil)
 		return err
 	}
-	return first(checkEntrypoint(in.Entrypoint), in.withAnyImage().validate())
+	complete := in.withAnyImage()
+	if err := first(checkEntrypoint(in.Entrypoint), complete.resolvePorts(in.Port, nil)); err != nil {
+		return err
+	}
+	return complete.validate()
 }
 
 func (in *DeployServiceInput) validate() error {
@@ -265,13 +269,32 @@ type RegisterServiceInput struct {
 	StableFor          time.Duration      `json:"stableFor,omitempty"`
 	RequireReachable   bool               `json:"requireReachable,omitempty"`
 	RequestID          string             `json:"requestId,omitempty"`
+	Ports              []PortMapping      `json:"ports,omitempty"` // instead of Publish
+}
+
+// Service returns the settings in the form of a deployment, with complete ports. INVALID: a mapping is invalid.
+func (in *RegisterServiceInput) Service() (*DeployServiceInput, error) {
+	out := &DeployServiceInput{
+		Name:               in.Name,
+		Port:               in.Port,
+		Publish:            in.Publish,
+		Checks:             in.Checks,
+		RegisterWhenStable: in.RegisterWhenStable,
+		StableFor:          in.StableFor,
+		RequireReachable:   in.RequireReachable,
+		Runtime:            Runtime{Ports: in.Ports},
+	}
+	return out, first(checkPorts("ports", in.Ports), out.resolvePorts(in.Port, nil))
 }
 
 // Validate refuses invalid settings.
 func (in *RegisterServiceInput) Validate() error {
+	s, err := in.Service()
 	return first(
 		CheckID("instanceId", string(in.InstanceID)),
-		exposure{in.Name, in.Port, in.Publish, in.Checks, in.RegisterWhenStable, in.StableFor}.validate(),
+		err,
+		checkPorts("ports", s.Runtime.Ports), // a default target can move the end of a range
+		exposure{s.Name, s.Port, s.Publish, s.Checks, s.RegisterWhenStable, s.StableFor}.validate(),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
 	)
 }

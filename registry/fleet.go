@@ -112,6 +112,11 @@ func (r *Registry) DeployService(ctx context.Context, in model.DeployServiceInpu
 	return r.fleet.DeployService(ctx, in)
 }
 
+// PortWarnings returns the warnings about the ports of a service to deploy.
+func (r *Registry) PortWarnings(in model.DeployServiceInput) []model.Warning {
+	return r.fleet.PortWarnings(in)
+}
+
 // RegisterService adds a process that already runs in an instance as a service.
 func (r *Registry) RegisterService(ctx context.Context, in model.RegisterServiceInput) (*model.Service, int64, error) {
 	return r.fleet.RegisterService(ctx, in)

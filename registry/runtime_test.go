@@ -11,7 +11,9 @@ import (
 )
 
 // runtimeExamples has values for the fields of model.Runtime that do not accept those of fillValue.
-var runtimeExamples = model.Runtime{}
+var runtimeExamples = model.Runtime{
+	Ports: []model.PortMapping{{Port: 53, Target: 5353, Count: 2, Protocol: model.UDP, Address: "127.0.0.1"}},
+}
 
 // fillValue sets a value, and everything in it, to something other than zero.
 func fillValue(v reflect.Value) {

@@ -80,19 +80,22 @@ func (u *unit) onStuck(w wanted, started time.Time) func(string) {
 	return func(name string) { u.m.supervisor.Fail(w.ref(), started, "its check "+name+" stayed CRITICAL") }
 }
 
-// publish requests the service's node port from the publisher.
+// publish requests the service's node ports from the publisher, without those that the registry has given away.
 func (u *unit) publish(w wanted) {
-	switch p := w.service.Publish; {
-	case p == nil || w.addr == "":
-	case p.Port == 0: // the registry has given it to another service
-		u.m.publisher.set(u.id, nil)
-	default:
-		port := &Port{Published: *p, Owner: u.id, Addr: w.addr, To: w.service.Port, Shared: w.service.SharedPort}
-		if port.Shared != "" {
-			port.Use = u.portUse(w)
-		}
-		u.m.publisher.set(u.id, port)
+	mappings := w.service.Ports()
+	if len(mappings) == 0 || w.addr == "" {
+		return
 	}
+	use := u.portUse(w)
+	var ports []Port
+	for m := range model.EachPort(mappings...) {
+		port := Port{Published: m.Published(), Owner: u.id, Addr: w.addr, To: m.Target}
+		if port.Shared = m.SharedBy(w.service.SharedPort); port.Shared != "" {
+			port.Use = use
+		}
+		ports = append(ports, port)
+	}
+	u.m.publisher.set(u.id, ports)
 }
 
 // portUse returns the use of a shared port. A replica whose checks have no result, as after a restart of its process,

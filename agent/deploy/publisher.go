@@ -2,6 +2,8 @@ package deploy
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,30 +19,31 @@ type publisher struct {
 	due chan struct{}
 
 	mu     sync.Mutex
-	wanted map[model.ServiceID]Port
+	wanted map[model.ServiceID][]Port
 	failed map[model.ServiceID]string
-	tried  map[model.ServiceID]Port // the last attempts, successful or not
+	tried  map[model.ServiceID][]Port // the last attempts, successful or not
 	// sets counts the changes of wanted, and done how many of them the last attempt has applied.
 	sets, done int
 }
 
-// set sets the node port of a service; nil: none.
-func (p *publisher) set(id model.ServiceID, port *Port) {
+// set sets the node ports of a service; nil: none.
+func (p *publisher) set(id model.ServiceID, ports []Port) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	before, had := p.wanted[id]
 	switch {
-	case port == nil && !had, port != nil && had && before == *port:
+	case slices.Equal(p.wanted[id], ports):
 		return
-	case port == nil:
+	case len(ports) == 0:
 		delete(p.wanted, id)
 		delete(p.failed, id)
 		delete(p.tried, id)
 	default:
 		if p.wanted == nil {
-			p.wanted, p.failed, p.tried = map[model.ServiceID]Port{}, map[model.ServiceID]string{}, map[model.ServiceID]Port{}
+			p.wanted = map[model.ServiceID][]Port{}
+			p.tried = map[model.ServiceID][]Port{}
+			p.failed = map[model.ServiceID]string{}
 		}
-		p.wanted[id] = *port
+		p.wanted[id] = ports
 	}
 	p.sets++
 	p.raise()
@@ -71,14 +74,14 @@ func (p *publisher) outcome(id model.ServiceID) (reason string, tried bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	wanted, has := p.wanted[id]
-	return p.failed[id], !has || p.tried[id] == wanted
+	return p.failed[id], !has || slices.Equal(p.tried[id], wanted)
 }
 
 // serves reports whether the last attempt was to forward a shared port to the service.
 func (p *publisher) serves(id model.ServiceID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.tried[id].Shared != "" && p.tried[id].Use == Serve
+	return slices.ContainsFunc(p.tried[id], func(port Port) bool { return port.Shared != "" && port.Use == Serve })
 }
 
 func (p *publisher) run(ctx context.Context) error {
@@ -111,10 +114,8 @@ func (p *publisher) publish(ctx context.Context) bool {
 		defer p.mu.Unlock()
 		p.done = max(sets, p.done)
 	}()
-	ports := make([]Port, 0, len(p.wanted))
-	for _, port := range p.wanted {
-		ports = append(ports, port)
-	}
+	wanted := maps.Clone(p.wanted)
+	ports := slices.Concat(slices.Collect(maps.Values(wanted))...)
 	p.mu.Unlock()
 	if p.m.o.Ports == nil && len(ports) == 0 {
 		return true
@@ -129,18 +130,18 @@ func (p *publisher) publish(ctx context.Context) bool {
 	}
 	p.mu.Lock()
 	turned := false
-	for _, port := range ports {
-		id, reason := port.Owner, ""
+	for id, own := range wanted {
+		reason := ""
 		if err != nil {
 			reason = err.Error()
 		} else if refused[id] != nil {
 			reason = refused[id].Error()
 		}
-		if p.wanted[id] != port {
+		if !slices.Equal(p.wanted[id], own) {
 			continue // it has changed meanwhile
 		}
-		turned = turned || p.failed[id] != reason || p.tried[id] != port
-		p.tried[id] = port
+		turned = turned || p.failed[id] != reason || !slices.Equal(p.tried[id], own)
+		p.tried[id] = own
 		if p.failed[id] = reason; reason == "" {
 			delete(p.failed, id)
 		}

@@ -23,20 +23,41 @@ func forgetFlows(filters ...netlink.CustomConntrackFilter) {
 	}
 }
 
-// forwardedFlows selects the UDP flows that were forwarded to a publication.
-type forwardedFlows Publication
+// datagramPorts has UDP publications by their port.
+type datagramPorts map[int]Publication
+
+func datagramPortsOf(all []Publication) datagramPorts {
+	ports := datagramPorts{}
+	for _, p := range all {
+		if p.Protocol == model.UDP {
+			ports[p.Port] = p
+		}
+	}
+	return ports
+}
+
+// find returns the publication of the port to which a flow is sent.
+func (d datagramPorts) find(flow *netlink.ConntrackFlow) (Publication, bool) {
+	p, ok := d[int(flow.Forward.DstPort)]
+	return p, ok && flow.Forward.Protocol == unix.IPPROTO_UDP
+}
+
+// forwardedFlows selects the UDP flows that were forwarded to the publications.
+type forwardedFlows datagramPorts
 
 // MatchConntrackFlow implements netlink.CustomConntrackFilter.
 func (f forwardedFlows) MatchConntrackFlow(flow *netlink.ConntrackFlow) bool {
-	return isDatagramTo(flow, f.Port) && Publication(f).answers(flow)
+	p, ok := datagramPorts(f).find(flow)
+	return ok && p.answers(flow)
 }
 
-// missedFlows selects the UDP flows to a published port that do not reach its instance.
-type missedFlows Publication
+// missedFlows selects the UDP flows to published ports that do not reach their instances.
+type missedFlows datagramPorts
 
 // MatchConntrackFlow implements netlink.CustomConntrackFilter.
 func (f missedFlows) MatchConntrackFlow(flow *netlink.ConntrackFlow) bool {
-	return isDatagramTo(flow, f.Port) && isOwn(flow.Forward.DstIP) && !Publication(f).answers(flow)
+	p, ok := datagramPorts(f).find(flow)
+	return ok && !p.answers(flow) && isOwn(flow.Forward.DstIP)
 }
 
 // answers reports whether a flow leads to one of the targets.
@@ -45,18 +66,12 @@ func (p Publication) answers(flow *netlink.ConntrackFlow) bool {
 	return slices.Contains(p.targets(), netip.AddrPortFrom(addr.Unmap(), flow.Reverse.SrcPort))
 }
 
-func isDatagramTo(flow *netlink.ConntrackFlow, port int) bool {
-	return flow.Forward.Protocol == unix.IPPROTO_UDP && int(flow.Forward.DstPort) == port
-}
-
 // missedBy returns filters for the UDP flows that began before the rules for these publications were added.
-func missedBy(all []Publication) (filters []netlink.CustomConntrackFilter) {
-	for _, p := range all {
-		if p.Protocol == model.UDP {
-			filters = append(filters, missedFlows(p))
-		}
+func missedBy(all []Publication) []netlink.CustomConntrackFilter {
+	if ports := datagramPortsOf(all); len(ports) > 0 {
+		return []netlink.CustomConntrackFilter{missedFlows(ports)}
 	}
-	return filters
+	return nil
 }
 
 // openFlows selects flows that left the cluster with an instance's own address, because they began before the

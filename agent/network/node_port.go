@@ -90,7 +90,7 @@ func (p *Publisher) Publish(want Publication) (Publication, error) {
 	if want.At.IsUnspecified() {
 		want.At = netip.Addr{}
 	}
-	if err := want.validate(); err != nil {
+	if err := want.validate(isLocal); err != nil {
 		return Publication{}, err
 	}
 	p.mu.Lock()
@@ -138,7 +138,7 @@ func (p *published) refuse(want Publication) error {
 		"port %s of this node is forwarded to %s: choose another port, or omit it to get a free one", p.gate(), p.Owner)
 }
 
-func (p Publication) validate() error {
+func (p Publication) validate(isLocal func(netip.Addr) bool) error {
 	targets := p.targets()
 	invalid := slices.IndexFunc(targets, func(to netip.AddrPort) bool { return !to.Addr().Is4() || to.Port() == 0 })
 	switch {

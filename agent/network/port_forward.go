@@ -70,15 +70,13 @@ func (n *Network) forwardPorts(all, gone []Publication, more bool) error {
 		n.want, n.done.generation = before, 0
 		return fmt.Errorf("forward the node ports: %w", err)
 	}
-	var ended []netlink.CustomConntrackFilter
-	for _, p := range gone {
-		// If the port stays, queuePorts has removed the flows to targets that it no longer has.
-		stays := slices.ContainsFunc(all, func(other Publication) bool { return other.gate() == p.gate() })
-		if p.Protocol == model.UDP && !stays {
-			ended = append(ended, forwardedFlows(p))
-		}
+	ended := datagramPortsOf(gone)
+	for port := range datagramPortsOf(all) {
+		delete(ended, port) // queuePorts has removed the flows to targets that the port no longer has
 	}
-	forgetFlows(ended...)
+	if len(ended) > 0 {
+		forgetFlows(forwardedFlows(ended))
+	}
 	return nil
 }
 
@@ -221,8 +219,9 @@ func (n *Network) addPorts(conn *transaction, ports, shared *nftables.Set, besid
 	chain := func(name string, kind nftables.ChainType, hook *nftables.ChainHook, priority *nftables.ChainPriority) *nftables.Chain {
 		return conn.AddChain(&nftables.Chain{Name: name, Table: table, Type: kind, Hooknum: hook, Priority: priority})
 	}
+	note := n.noteOf(beside)
 	rule := func(c *nftables.Chain, exprs ...[]expr.Any) {
-		conn.AddRule(&nftables.Rule{Table: table, Chain: c, Exprs: slices.Concat(exprs...), UserData: n.noteOf(beside)})
+		conn.AddRule(&nftables.Rule{Table: table, Chain: c, Exprs: slices.Concat(exprs...), UserData: note})
 	}
 	others := chain("prerouting", nftables.ChainTypeNAT, nftables.ChainHookPrerouting, nftables.ChainPriorityNATDest)
 	for _, l := range n.limits() {

@@ -3,6 +3,7 @@ package network
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -19,21 +20,19 @@ type portLimit struct {
 
 func (l portLimit) String() string { return fmt.Sprint(l.at, " ", l.gates) }
 
-// limits returns the limits of the desired ports in a fixed order.
+// limits returns the limits of the desired ports in a fixed order. Each fits into one message to the kernel.
 func (n *Network) limits() (all []portLimit) {
+	gates := map[netip.Addr][]gate{}
 	for _, p := range n.want.ports {
-		if !p.At.IsValid() {
-			continue
+		if p.At.IsValid() {
+			gates[p.At] = append(gates[p.At], p.gate())
 		}
-		i := slices.IndexFunc(all, func(l portLimit) bool { return l.at == p.At })
-		if i < 0 {
-			i, all = len(all), append(all, portLimit{at: p.At})
-		}
-		all[i].gates = append(all[i].gates, p.gate())
 	}
-	slices.SortFunc(all, func(a, b portLimit) int { return a.at.Compare(b.at) })
-	for _, l := range all {
-		slices.SortFunc(l.gates, func(a, b gate) int { return strings.Compare(a.String(), b.String()) })
+	for _, at := range slices.SortedFunc(maps.Keys(gates), netip.Addr.Compare) {
+		slices.SortFunc(gates[at], func(a, b gate) int { return strings.Compare(a.String(), b.String()) })
+		for part := range slices.Chunk(gates[at], elementsPerMessage) {
+			all = append(all, portLimit{at, part})
+		}
 	}
 	return all
 }

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"errors"
 	"net/netip"
 	"slices"
 	"strings"
@@ -99,24 +100,17 @@ func others(all []nftables.SetElement, except netip.AddrPort) Targets {
 
 // queueShared replaces the buckets of the ports that are gone or have changed by those of the missing ones.
 func (n *Network) queueShared(t *transaction, shared *nftables.Set, gone, missing []Publication) error {
-	if len(gone) > 0 {
+	var old, made []nftables.SetElement
+	if slices.ContainsFunc(gone, func(p Publication) bool { return p.Also != Targets{} }) {
 		there := n.sharedIn(t.Conn)
 		for _, p := range gone {
-			if old := there[p.gate()]; len(old) > 0 {
-				if err := t.SetDeleteElements(shared, keys(old)); err != nil {
-					return err
-				}
-			}
+			old = append(old, there[p.gate()]...)
 		}
 	}
 	for _, p := range missing {
-		if made := sharedElements(p); len(made) > 0 {
-			if err := t.SetAddElements(shared, made); err != nil {
-				return err
-			}
-		}
+		made = append(made, sharedElements(p)...)
 	}
-	return nil
+	return errors.Join(t.deleteElements(shared, old), t.addElements(shared, made))
 }
 
 // Available returns the error that Publish would return because another owner or a process has the port.

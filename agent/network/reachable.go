@@ -75,8 +75,8 @@ func (r *reachability) close() {
 	*r = reachability{}
 }
 
-// unreachable returns a condition for each published port that does not answer other hosts. dropped has the conditions
-// of firewalls: their fix applies here as well.
+// unreachable returns a condition for the first port of each service that does not answer other hosts. dropped has the
+// conditions of firewalls: their fix applies here as well.
 func (r *Router) unreachable(address string, dropped []model.NodeConditionInput) (conditions []model.NodeConditionInput) {
 	if r.o.Publisher == nil {
 		return nil
@@ -90,7 +90,14 @@ func (r *Router) unreachable(address string, dropped []model.NodeConditionInput)
 	if len(dropped) > 0 {
 		fix = dropped[0].Fix
 	}
+	reported := map[string]bool{}
 	for _, one := range shut {
+		// The owner of a shared port ends with its number.
+		service := fmt.Sprint(strings.TrimSuffix(one.Owner, fmt.Sprint("-tcp-", one.Port)), " ", one.To.Addr())
+		if reported[service] {
+			continue
+		}
+		reported[service] = true
 		conditions = append(conditions, model.NodeConditionInput{
 			Code: model.PortUnreachable, Object: one.Owner, Notice: true, Fix: fix,
 			Message: strings.TrimSpace(fmt.Sprintf("the node port %d of %s does not answer other hosts, although the service works: a firewall on this node blocks it, perhaps on purpose", one.Port, one.Owner)),

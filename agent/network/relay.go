@@ -171,6 +171,7 @@ func (r *relay) pass(caller *net.TCPConn) {
 // passPackets forwards datagrams to the service. Each sender has a separate socket to the service, which identifies it
 // when the service answers.
 func (r *relay) passPackets(packets net.PacketConn) {
+	awaitPacket(packets.(*net.UDPConn)) // most ports of a range never need a buffer
 	buffer := make([]byte, relayPacket)
 	senders := map[string]*net.UDPConn{} // the sockets in r.peers; only this goroutine adds to them
 	for {
@@ -193,6 +194,16 @@ func (r *relay) passPackets(packets net.PacketConn) {
 		}
 		_ = senders[name].SetReadDeadline(time.Now().Add(relayIdle))
 		_, _ = senders[name].Write(buffer[:n]) // datagrams may get lost
+	}
+}
+
+// awaitPacket returns when a datagram can be read, or the socket is closed.
+func awaitPacket(conn *net.UDPConn) {
+	if raw, err := conn.SyscallConn(); err == nil {
+		_ = raw.Read(func(fd uintptr) bool {
+			_, _, err := syscall.Recvfrom(int(fd), nil, syscall.MSG_PEEK)
+			return !errors.Is(err, syscall.EAGAIN)
+		})
 	}
 }
 

@@ -64,7 +64,7 @@ type transaction struct {
 
 // transact calls parts, which queue changes, and applies all of the changes in one transaction.
 func transact(parts ...func(*transaction) error) (changed bool, err error) {
-	conn, err := nftables.New()
+	conn, err := nftables.New(nftables.WithSockOptions(widenBuffers))
 	if err != nil {
 		return false, fmt.Errorf("connect to nftables: %w", err)
 	}
@@ -166,27 +166,19 @@ func (n *Network) queuePorts(t *transaction, there bool, beside []netip.Prefix) 
 		if err := n.addPorts(t, ports, shared, beside); err != nil {
 			return err
 		}
-		return errors.Join(t.SetAddElements(ports, elements(n.want.ports)), n.queueShared(t, shared, nil, n.want.ports))
+		return errors.Join(t.addElements(ports, elements(n.want.ports)), n.queueShared(t, shared, nil, n.want.ports))
 	}
 	now, err := n.ledIn(t.Conn)
 	if err != nil {
 		return err
 	}
 	missing, gone := without(n.want.ports, now), without(now, n.want.ports)
-	if err := n.queueShared(t, shared, gone, missing); err != nil {
-		return err
-	}
-	if len(gone) > 0 {
-		t.changed = true
-		if err := t.SetDeleteElements(ports, keys(elements(gone))); err != nil {
-			return err
-		}
-	}
-	if len(missing) > 0 {
-		t.changed, t.missed = true, append(t.missed, missedBy(missing)...)
-		return t.SetAddElements(ports, elements(missing))
-	}
-	return nil
+	t.missed = append(t.missed, missedBy(missing)...)
+	return errors.Join(
+		n.queueShared(t, shared, gone, missing),
+		t.deleteElements(ports, elements(gone)),
+		t.addElements(ports, elements(missing)),
+	)
 }
 
 // without returns the publications of all that are not in others.

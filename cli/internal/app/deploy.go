@@ -40,7 +40,7 @@ file lacks returns to its default, also replicas and variables. Flags override t
 const appDeployExamples = `  muster deploy web --image acme/web:1.4 --replicas 3 --port 8080 --memory 256M --wait
   muster deploy web --image acme/web:1.5 --before-deploy './manage migrate' --wait
   muster deploy web --env MODE=live --remove-env DEBUG --plan
-  muster deploy shop/api --upload ./build --port 8080 --publish 80 -- ./api
+  muster deploy shop/api --upload ./build -p 80:8080 -p 443:8443 -- ./api
   muster deploy -f app.yaml --wait`
 
 // DeployCommand returns `muster deploy`.

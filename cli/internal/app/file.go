@@ -15,11 +15,12 @@ func readAppFile(
 	stdin io.Reader, name string,
 ) (in model.DeployAppInput, upload string, file *yamlfile.File, err error) {
 	var content struct {
-		Name     string    `json:"name"`
-		Project  string    `json:"project"`
-		Replicas *int      `json:"replicas"`
-		Env      model.Map `json:"env"`
-		Upload   string    `json:"upload"`
+		Name     string              `json:"name"`
+		Project  string              `json:"project"`
+		Replicas *int                `json:"replicas"`
+		Env      model.Map           `json:"env"`
+		Upload   string              `json:"upload"`
+		Ports    []model.PortMapping `json:"ports"`
 		model.AppSettings
 		model.RolloutSettings
 		model.BackupSettings
@@ -34,6 +35,9 @@ func readAppFile(
 		return in, "", nil, err
 	}
 	s := &content.AppSettings
+	if err := spec.MovePorts(file, content.Ports, &s.Runtime); err != nil {
+		return in, "", nil, err
+	}
 	var cpu, memory, disk int
 	if err := content.ApplyTo(file, &cpu, &memory, &disk); err != nil {
 		return in, "", nil, err

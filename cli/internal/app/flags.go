@@ -43,9 +43,7 @@ func (d *appFlags) declare(f *pflag.FlagSet) {
 		"node":  "the only `NODE` for the replicas, by id or uid",
 		"volume": "volume that all replicas mount, as `NAME:/PATH` or /HOST/PATH:/PATH; append :ro for read-only, " +
 			"or :shared if several writers are intended",
-		"check": "health check, `KEY=VALUE,…` or none; may be repeated",
-		"publish": "`PORT` on the node that leads to its replicas: a number, any for a free one for each replica, or " +
-			"none; append /udp for UDP; with ADDRESS: before it, other machines reach it at this address of the node",
+		"check":            "health check, `KEY=VALUE,…` or none; may be repeated",
 		"register":         "entry in the discovery feed, `KEY=VALUE,…` or none; may be repeated",
 		"stable-for":       "time that a replica has to be healthy before it gets requests; at first 5s",
 		"drain-for":        "time that a replica continues to run after it was withdrawn; at first 5s",
@@ -187,14 +185,12 @@ func (d *appFlags) exposure(in *model.DeployAppInput) (err error) {
 	set(f, "drain-for", &in.DrainFor, s.Drain)
 	set(f, "require-reachable", &in.RequireReachable, s.RequireReachable)
 	set(f, "skip-image-check", &in.SkipImageCheck, s.SkipImageCheck)
-	if strings.EqualFold(s.Publish, "none") {
-		in.Publish, in.Reset = nil, append(in.Reset, "publish")
-	} else if s.Publish != "" {
-		published, err := spec.ParsePublished(s.Publish)
-		if err != nil {
-			return err
-		}
-		in.Publish = &published
+	none, err := s.ApplyPorts(&in.Publish, &in.Runtime.Ports)
+	if err != nil {
+		return err
+	}
+	if none {
+		in.Reset = append(in.Reset, "publish")
 	}
 	if in.Checks, err = readList(s.Checks, in.Checks, spec.ParseCheck); err != nil {
 		return err
@@ -241,6 +237,7 @@ func (d *appFlags) rollout(in *model.DeployAppInput) error {
 		flag, _ := spec.FlagOfField(field)
 		fields[strings.ToLower(strings.TrimPrefix(flag, "--"))] = field
 	}
+	fields["publish"] = "publish" // it resets the list too, and every server knows it
 	fields["upload"] = "deployUrl"
 	for _, word := range d.reset {
 		field := fields[strings.ToLower(strings.TrimPrefix(word, "--"))]

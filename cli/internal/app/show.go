@@ -194,8 +194,8 @@ func releaseFields(r *client.Release) []string {
 		m.Shared = slices.Contains(r.SharedVolumes, m.Name)
 		volumes[i] = volume.FormatMount(m)
 	}
-	publish := ""
-	if p := s.Publish; p != nil {
+	publish := spec.FormatPorts(s.Runtime.Ports)
+	if p := s.Publish; p != nil && publish == "" {
 		publish = strings.TrimPrefix(
 			p.Address+":"+cmp.Or(output.FormatPositive(p.Port), "any")+"/"+strings.ToLower(string(p.Protocol)), ":")
 	}

@@ -20,60 +20,79 @@ type nodePorts struct {
 
 // Publish forwards exactly these ports and removes all other forwards.
 func (p nodePorts) Publish(_ context.Context, ports []deploy.Port) (map[model.ServiceID]error, error) {
-	groups := map[string][]deploy.Port{}
-	for _, port := range ports {
-		owner := model.PortOwner(port.Owner, port.Shared, port.Published)
-		groups[owner] = append(groups[owner], port)
-	}
-	var owners []string
-	for owner, group := range groups {
-		slices.SortFunc(group, func(a, b deploy.Port) int {
-			return cmp.Or(cmp.Compare(a.Use, b.Use), cmp.Compare(a.Owner, b.Owner))
-		})
-		if group[0].Use != deploy.Standby {
-			owners = append(owners, owner)
-		}
-	}
-	if err := p.publisher.Keep(owners); err != nil {
-		return nil, err
-	}
 	refused := map[model.ServiceID]error{}
-	for owner, group := range groups {
-		if err := p.publish(owner, group); err != nil {
-			for _, port := range group {
+	refuse := func(group []deploy.Port, err error) {
+		for _, port := range group {
+			if err != nil && refused[port.Owner] == nil {
 				refused[port.Owner] = err
 			}
 		}
 	}
+	var wanted, standby []network.Publication
+	var wantedBy, standbyFor [][]deploy.Port
+	for _, group := range groupPorts(ports) {
+		switch publication, err := p.publicationOf(group); {
+		case err != nil:
+			refuse(group, err)
+		case group[0].Use == deploy.Standby:
+			standby = append(standby, publication)
+			standbyFor = append(standbyFor, group)
+		default:
+			wanted = append(wanted, publication)
+			wantedBy = append(wantedBy, group)
+		}
+	}
+	failures, err := p.publisher.Sync(wanted)
+	if err != nil {
+		return nil, err
+	}
+	for i, group := range wantedBy {
+		refuse(group, failures[i])
+	}
+	for i, group := range standbyFor {
+		refuse(group, p.publisher.Available(standby[i]))
+	}
 	return refused, nil
 }
 
-// publish forwards a port to those services of a sorted group that have the same use as the first.
-func (p nodePorts) publish(owner string, group []deploy.Port) error {
+// groupPorts returns the services behind each port, sorted by their use. The groups are sorted too, so that a service
+// with several failing ports always reports the same one.
+func groupPorts(ports []deploy.Port) (groups [][]deploy.Port) {
+	byPort := func(a, b deploy.Port) int {
+		return cmp.Or(cmp.Compare(a.Port, b.Port), cmp.Compare(a.Protocol, b.Protocol), cmp.Compare(a.Shared, b.Shared))
+	}
+	sorted := slices.SortedFunc(slices.Values(ports), func(a, b deploy.Port) int {
+		return cmp.Or(byPort(a, b), cmp.Compare(a.Use, b.Use), cmp.Compare(a.Owner, b.Owner))
+	})
+	for i, port := range sorted {
+		if i == 0 || port.Shared == "" || byPort(sorted[i-1], port) != 0 {
+			groups = append(groups, nil)
+		}
+		groups[len(groups)-1] = append(groups[len(groups)-1], port)
+	}
+	return groups
+}
+
+// publicationOf leads a port to those services of a group that have the same use as the first.
+func (p nodePorts) publicationOf(group []deploy.Port) (network.Publication, error) {
 	first := group[0]
 	var targets []netip.AddrPort
 	for _, port := range group {
 		addr, err := netip.ParseAddr(port.Addr)
 		if err != nil {
-			return fmt.Errorf("the instance has no address: %w", err)
+			return network.Publication{}, fmt.Errorf("the instance has no address: %w", err)
 		}
 		if port.Use == first.Use && len(targets) < model.MaxSharedPort {
 			targets = append(targets, netip.AddrPortFrom(addr, uint16(port.To)))
 		}
 	}
 	publication := network.Publication{
-		Owner: owner, Protocol: first.Protocol, Port: first.Port,
+		Owner: model.PortOwner(first.Owner, first.Shared, first.Published), Protocol: first.Protocol, Port: first.Port,
 		To: targets[0], Also: network.TargetsOf(targets[1:]...),
 	}
 	var err error
 	if at := cmp.Or(first.Address, p.at); at != "" {
-		if publication.At, err = netip.ParseAddr(at); err != nil {
-			return err
-		}
+		publication.At, err = netip.ParseAddr(at)
 	}
-	if first.Use == deploy.Standby {
-		return p.publisher.Available(publication)
-	}
-	_, err = p.publisher.Publish(publication)
-	return err
+	return publication, err
 }

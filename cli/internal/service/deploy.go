@@ -71,7 +71,9 @@ func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 				}
 			}
 			service, err := image.CallAfterPull(c.Context(), cli, api, input.Image, func() (*client.Service, error) {
-				return api.DeployService(c.Context(), input)
+				service, warnings, err := api.DeployServiceWithWarnings(c.Context(), input)
+				volume.PrintWarnings(cli, warnings)
+				return service, err
 			})
 			if err != nil {
 				return d.Origin.ExplainError(err)

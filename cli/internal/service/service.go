@@ -161,14 +161,18 @@ func NodeOf(s *client.Service) string {
 	return string(s.Node.ID)
 }
 
-// PublishedAddress returns the address of a service outside its instance; empty if it has none.
+// PublishedAddress returns the first address of a service outside its instance; empty if it has none.
 func PublishedAddress(s *client.Service) string {
-	if s.Publish == nil || s.Publish.Port == 0 || s.Node == nil || s.Status == model.ServiceRemoved {
+	p := s.Publish
+	if p == nil && len(s.Runtime.Ports) > 0 {
+		p = new(s.Runtime.Ports[0].Published())
+	}
+	if p == nil || p.Port == 0 || s.Node == nil || s.Status == model.ServiceRemoved {
 		return ""
 	}
-	at := net.JoinHostPort(s.Publish.At(s.Node.Addr), strconv.Itoa(s.Publish.Port))
-	if s.Publish.Protocol != model.TCP {
-		at += "/" + strings.ToLower(string(s.Publish.Protocol))
+	at := net.JoinHostPort(p.At(s.Node.Addr), strconv.Itoa(p.Port))
+	if p.Protocol != model.TCP {
+		at += "/" + strings.ToLower(string(p.Protocol))
 	}
 	return at
 }
@@ -221,6 +225,7 @@ func printService(cli *kit.CLI, w io.Writer, s *client.Service) {
 		"desired", string(s.Desired), "instance", instanceOf(s), "node", NodeOf(s),
 		"runs by", announcedText(s.Announced),
 		"port", output.FormatPositive(s.Port), "published at", PublishedAddress(s),
+		"ports", spec.FormatPorts(s.Runtime.Ports),
 		"files from", s.DeployURL, "sha256", s.SHA256, "command", output.QuoteCommand(s.Command),
 		"environment", strings.Join(s.EnvNames, ", "),
 		"stop signal", s.StopSignal,

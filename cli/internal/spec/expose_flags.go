@@ -2,8 +2,6 @@ package spec
 
 import (
 	"crypto/rand"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -11,30 +9,29 @@ import (
 	"github.com/muster-cloud/muster/cli/internal/exit"
 	"github.com/muster-cloud/muster/cli/internal/flagvalue"
 	"github.com/muster-cloud/muster/cli/internal/kit"
-	"github.com/muster-cloud/muster/cli/internal/output"
 	"github.com/muster-cloud/muster/model"
 )
 
 // ExposeFlags are the flags that `service deploy` and `service register` share.
 type ExposeFlags struct {
-	instance, Publish, RequestID, File string
-	Port                               int
-	Checks, Entries                    []string
-	StableFor                          time.Duration
-	RequireReachable                   bool
-	Wait                               kit.WaitFlags
-	Origin                             InputOrigin
+	instance, RequestID, File string
+	Port                      int
+	publish, Checks, Entries  []string
+	StableFor                 time.Duration
+	RequireReachable          bool
+	Wait                      kit.WaitFlags
+	Origin                    InputOrigin
 }
 
 // Declare adds the flags to f.
 func (x *ExposeFlags) Declare(f *pflag.FlagSet) {
 	f.StringVar(&x.instance, "instance", "", "`INSTANCE` to use")
 	f.Var(flagvalue.Amount{
-		To: &x.Port, Kind: "int", Parse: flagvalue.ParseInteger,
-	}, "port", "`PORT` on which the service listens in the instance")
-	f.StringVar(&x.Publish, "publish", "",
-		"`PORT` on the node that is forwarded to the service: a number, or any for a free one; append /udp for UDP; "+
-			"with ADDRESS: before it, other machines reach it at this address of the node, 0.0.0.0: at all")
+		To: &x.Port, Kind: "port", Parse: parseServicePort,
+	}, "port", "`PORT` on which the service listens in the instance, or none")
+	f.StringArrayVarP(&x.publish, "publish", "p", nil,
+		"`PORT` of the node to forward to the service, as [ADDRESS:]PORT[:TARGET][/udp], such as 80:8080; PORT is a "+
+			"number, a range, or any for a free one; none: no port; may be repeated")
 	f.StringArrayVar(&x.Checks, "check", nil, "health check, `KEY=VALUE,…` as described above; may be repeated")
 	f.StringArrayVar(&x.Entries, "register", nil,
 		"entry in the discovery feed while the service is healthy, `KEY=VALUE,…` as described above; may be repeated")
@@ -56,12 +53,8 @@ func (x *ExposeFlags) ApplyTo(f *pflag.FlagSet, in *model.DeployServiceInput) er
 	if f.Changed("port") {
 		in.Port = x.Port
 	}
-	if x.Publish != "" {
-		published, err := ParsePublished(x.Publish)
-		if err != nil {
-			return err
-		}
-		in.Publish = &published
+	if _, err := x.ApplyPorts(&in.Publish, &in.Runtime.Ports); err != nil {
+		return err
 	}
 	for _, text := range x.Checks {
 		check, err := ParseCheck(text)
@@ -92,38 +85,6 @@ func (x *ExposeFlags) ApplyTo(f *pflag.FlagSet, in *model.DeployServiceInput) er
 	return nil
 }
 
-// ParsePublished parses 8080, 8080/udp, any or any/udp, each also after an address as in 0.0.0.0:8080.
-func ParsePublished(text string) (model.Published, error) {
-	number, protocol, hasProtocol := strings.Cut(text, "/")
-	p := model.Published{Protocol: model.TCP}
-	if hasProtocol {
-		word, ok := flagvalue.MatchWord(protocol, []model.PortProtocol{model.TCP, model.UDP})
-		if !ok {
-			return p, exit.UsageError(
-				"--publish %s: the protocol %s is not supported; use tcp or udp",
-				output.Quote(text), output.Quote(protocol))
-		}
-		p.Protocol = word
-	}
-	if colon := strings.LastIndexByte(number, ':'); colon >= 0 {
-		at := flagvalue.Address("")
-		if err := at.Set(number[:colon]); err != nil {
-			return p, exit.UsageError("--publish %s: %s: %w", output.Quote(text), output.Quote(number[:colon]), err)
-		}
-		p.Address, number = string(at), number[colon+1:]
-	}
-	if number == "" || strings.EqualFold(number, "any") {
-		return p, nil
-	}
-	var err error
-	if p.Port, err = strconv.Atoi(number); err != nil || p.Port < 1 || p.Port > 65535 {
-		return p, exit.UsageError(
-			"--publish %s: %s is not a port; use 1 to 65535, or any for a free one",
-			output.Quote(text), output.Quote(number))
-	}
-	return p, nil
-}
-
 // BuildRegisterInput merges the file and the flags into the input of the API.
 func (x *ExposeFlags) BuildRegisterInput(
 	cli *kit.CLI, f *pflag.FlagSet, args []string,
@@ -137,6 +98,7 @@ func (x *ExposeFlags) BuildRegisterInput(
 	all := model.DeployServiceInput{
 		Name: in.Name, Port: in.Port, Publish: in.Publish, Checks: in.Checks, RegisterWhenStable: in.RegisterWhenStable,
 		StableFor: in.StableFor, RequireReachable: in.RequireReachable, RequestID: in.RequestID,
+		Runtime: model.Runtime{Ports: in.Ports},
 	}
 	if in.InstanceID != "" {
 		all.InstanceID = &in.InstanceID
@@ -153,7 +115,7 @@ func (x *ExposeFlags) BuildRegisterInput(
 	in = model.RegisterServiceInput{
 		InstanceID: *all.InstanceID, Name: all.Name, Port: all.Port, Publish: all.Publish, Checks: all.Checks,
 		RegisterWhenStable: all.RegisterWhenStable, StableFor: all.StableFor, RequireReachable: all.RequireReachable,
-		RequestID: all.RequestID,
+		RequestID: all.RequestID, Ports: all.Runtime.Ports,
 	}
 	x.Origin.Service = all
 	return in, x.Origin.ExplainError(in.Validate())

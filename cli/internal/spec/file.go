@@ -53,7 +53,8 @@ func ReadLaunchFile(stdin io.Reader, name string) (model.LaunchInstanceInput, *y
 type deployFile struct {
 	model.DeployServiceInput
 	LimitKeys
-	Upload string `json:"upload"`
+	Upload string              `json:"upload"`
+	Ports  []model.PortMapping `json:"ports"`
 }
 
 // readDeployFile reads the file of `service deploy`.
@@ -63,7 +64,7 @@ func readDeployFile(stdin io.Reader, name string) (in deployFile, file *yamlfile
 	}
 	CompleteExposure(in.Publish, in.Checks)
 	err = in.ApplyTo(file, &in.CPULimit, &in.MemLimitMB, &in.DiskLimitMB)
-	return in, file, err
+	return in, file, cmp.Or(err, MovePorts(file, in.Ports, &in.Runtime))
 }
 
 // readRegisterFile reads the file of `service register`.
@@ -131,7 +132,7 @@ func InputFileRules() map[string]yamlfile.Field {
 		"image":       {Example: model.DefaultImage},
 		"name":        {Example: "web"},
 		"upload":      {Example: "./build", NonZero: true},
-		"port":        {Example: "8080", Nullable: true},
+		"port":        {Example: "8080", Nullable: true, None: model.NoPort},
 
 		"publish":          {Example: "30080", Nullable: true, Parse: parsedBy(readFilePublished)},
 		"publish.port":     {Example: "30080"},
@@ -173,15 +174,6 @@ func readFileVolume(text string) (model.VolumeMount, error) {
 			"use NAME:/PATH or /HOST/PATH:/PATH, optionally followed by :ro, such as data:/var/lib/app")
 	}
 	return mounts[0], nil
-}
-
-// readFilePublished parses the syntax of --publish, with an error that does not repeat the text.
-func readFilePublished(text string) (model.Published, error) {
-	p, err := ParsePublished(text)
-	if err != nil || text == "" {
-		return p, errors.New("use a port of the node such as 30080 or 30053/udp, or any for a free one")
-	}
-	return p, nil
 }
 
 // readFileRestart parses the short form of a policy: the word of --restart, or Compose's no.

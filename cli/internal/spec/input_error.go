@@ -62,7 +62,7 @@ func FlagOfField(field string) (flag, below string) {
 		"nodeId": "--node", "nodeSelector": "--selector", "queueTimeout": "--queue-timeout",
 		"deployUrl": "--url", "sha256": "--sha256", "env": "--env", "user": "--user", "dir": "--dir",
 		"port": "--port", "publish": "--publish", "checks": "--check", "registerWhenStable": "--register",
-		"stableFor": "--stable-for", "drainFor": "--drain-for",
+		"stableFor": "--stable-for", "drainFor": "--drain-for", "ports": "--publish",
 		"restart": "--restart", "restart.attempts": "--restart-attempts", "restart.window": "--restart-window",
 		"restart.onCheck": "--restart-on-check",
 		"replicas":        "--replicas", "surge": "--surge", "unavailable": "--unavailable", "deadline": "--deadline",
@@ -93,6 +93,10 @@ func (o *InputOrigin) keyOf(e *model.Error) string {
 	case "diskLimitMb":
 		if o.File.Has("disk") {
 			return "disk"
+		}
+	case "runtime":
+		if strings.HasPrefix(below, "ports") && o.File.Has("ports") {
+			return below
 		}
 	case "checks":
 		names := map[string]bool{}

@@ -42,6 +42,8 @@ type runtimeValue struct {
 
 func (v runtimeValue) Type() string { return v.kind }
 
+func (v runtimeValue) IsList() bool { return v.fieldIn(v.of).Kind() == reflect.Slice }
+
 func (v runtimeValue) Set(text string) error {
 	field := v.fieldIn(v.of)
 	if field.Kind() == reflect.Slice && strings.EqualFold(text, "none") {
@@ -113,5 +115,6 @@ func withRuntimeRules(rules map[string]yamlfile.Field) map[string]yamlfile.Field
 	for _, s := range runtimeSettings() {
 		rules["runtime."+s.field] = yamlfile.Field{Example: s.example, Parse: s.parse}
 	}
+	addPortRules(rules)
 	return rules
 }

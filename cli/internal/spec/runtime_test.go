@@ -15,6 +15,9 @@ import (
 func TestRuntime_EachFieldHasAFlagAndAKey(t *testing.T) {
 	for field := range reflect.TypeFor[model.Runtime]().Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if name == "ports" { // it shares --publish with a field outside of Runtime
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			example := spec.RuntimeExamples()[name]
 			flag, _ := spec.FlagOfField("runtime." + name)

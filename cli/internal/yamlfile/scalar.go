@@ -48,6 +48,10 @@ func (d *decoder) scalar(text string, to reflect.Value, at position) error {
 		return err
 	}
 	rule := d.Fields[at.rule]
+	if rule.None != nil && strings.EqualFold(text, "none") {
+		to.Set(reflect.ValueOf(rule.None))
+		return nil
+	}
 	if rule.Parse != nil {
 		value, err := rule.Parse(text)
 		if err != nil {

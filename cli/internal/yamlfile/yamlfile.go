@@ -30,6 +30,8 @@ type Field struct {
 	NonZero bool
 	// Nullable accepts null as the zero value. Set it where the zero value means "none".
 	Nullable bool
+	// None is the value of the word none. The default is to read that word like any other.
+	None any
 	// Example is a valid value for error messages. The default depends on the type.
 	Example string
 	// Parse replaces the parser for single values. Its result must be convertible to the type of the field, and its

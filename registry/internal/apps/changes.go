@@ -178,6 +178,8 @@ func valueText(v reflect.Value) string {
 	switch value := v.Interface().(type) {
 	case time.Duration:
 		return value.String()
+	case model.PortMapping:
+		return value.String()
 	case model.Map:
 		return mapText(value)
 	case []string:

@@ -124,6 +124,7 @@ func (r *Registry) deployApp(v View, w *Writes, in *model.DeployAppInput, actor 
 	if review.Refusal != nil {
 		return nil, review.Refusal
 	}
+	review.Warnings = append(review.Warnings, release.PortWarnings()...)
 	out.Volumes, out.Warnings = review.Volumes, review.WarningsExcept(in.Acknowledge)
 	if isNew {
 		r.addRelease(v, w, a, release, actor)

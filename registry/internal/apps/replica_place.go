@@ -159,12 +159,12 @@ func keepsPort(v View, home *model.Node, i *model.Instance, s *model.Service) bo
 	if home == nil || home.Status != model.Healthy || !home.Schedulable || !home.Labels.Matches(i.NodeSelector) {
 		return false
 	}
-	if holder := v.PortHolder(home.UID, *s.Publish); holder != nil {
-		return state.SharePort(holder, s)
-	}
-	for old := range v.InstancesOn(home.UID) { // a predecessor gives up its port before its room
-		if was := core.ReplicaIn(v, old); old.Reserved && was != nil && was.Publish != nil &&
-			was.SharedPort() == s.SharedPort() && was.Publish.Port == s.Publish.Port {
+	claim := state.ClaimOf(s)
+	holder, _ := v.PortConflict(home.UID, claim)
+	for old := range v.InstancesOn(home.UID) {
+		was := core.ReplicaIn(v, old)
+		// A predecessor gives up its ports before its room, and another service may take them.
+		if was != nil && (!was.Gone() || old.Reserved && holder == nil) && claim.SharesWith(was) {
 			return true
 		}
 	}
@@ -182,7 +182,8 @@ func (p *Placer) choose(v View, need scheduler.Ask, s *model.Service) scheduler.
 	}
 	need.Refuse = func(n *model.Node) string {
 		if s.SharedPort() != "" && others(n) >= model.MaxSharedPort {
-			return fmt.Sprintf("%d replicas share its port %d already", model.MaxSharedPort, s.Publish.Port)
+			fixed := s.Ports()[slices.IndexFunc(s.Ports(), model.PortMapping.Fixed)]
+			return fmt.Sprintf("%d replicas share its port %d already", model.MaxSharedPort, fixed.Port)
 		}
 		return refuse(n)
 	}
@@ -215,7 +216,7 @@ func (r *Registry) NewReplica(
 	in := release.Replica(number)
 	launch := in.Launch()
 	s, i := r.fleet.NewService(v, &in), r.fleet.NewInstance(v, &launch)
-	s.OwnsInstance, s.FixedPort = true, s.Publish != nil && s.Publish.Port != 0
+	s.OwnsInstance, s.FixedPort = true, s.RequestsFixedPort()
 	s.Replica = &model.Replica{AppID: release.AppID, Release: release.Number, Number: number}
 	if i.ImageDigest = release.ImageDigest; release.Leased() && number > 0 {
 		i.Lease = r.heartbeats.LeaseTerm()

@@ -172,6 +172,8 @@ func WhyNotReady(v View, s *model.Service) string {
 		return "its command runs"
 	case h.Health == model.HealthUnknown && s.Status == model.ServiceRunning:
 		return "its checks have not passed yet"
+	case h.Reason != "" && s.Status == model.ServiceRunning && s.PortCheckAdvice() != "":
+		return h.Reason + "; " + s.PortCheckAdvice()
 	case h.Health != model.HealthOK && h.Reason != "":
 		return h.Reason
 	}

@@ -84,6 +84,7 @@ func (r *Registry) isolatedReplica(
 	}
 	s.Name, i.Name = set.App.Name+"-verify", set.App.Name+"-verify"
 	s.Replica, s.Publish, s.RequireReachable, s.DrainFor = nil, nil, false, 0
+	s.Runtime.Ports = nil
 	s.RegisterWhenStable, s.Restart = []model.RegistrationSpec{}, model.RestartPolicy{When: model.RestartNever}
 	s.Restart = s.Restart.WithDefaults()
 	s.Checks = slices.DeleteFunc(s.Checks, func(c model.Check) bool { return c.Kind == model.TTLCheck })

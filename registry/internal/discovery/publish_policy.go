@@ -279,7 +279,7 @@ func WhyUnhealthy(v View, s *model.Service) string {
 		return "its node is gone"
 	case n.Status != model.Healthy:
 		return nodeSilent
-	case s.RequireReachable && n.HasCondition(model.PortUnreachable, portOwner(s)):
+	case s.RequireReachable && hasUnreachablePort(s, n):
 		return "its published port does not answer other hosts"
 	}
 	for _, c := range s.CheckResults {
@@ -290,9 +290,18 @@ func WhyUnhealthy(v View, s *model.Service) string {
 	return ""
 }
 
-// portOwner returns the name under which a node knows the node port of a service.
-func portOwner(s *model.Service) string {
-	return model.PortOwner(s.ProcessID(), s.SharedPort(), *cmp.Or(s.Publish, &model.Published{}))
+// hasUnreachablePort reports whether a node has found a port of the service closed to other hosts.
+func hasUnreachablePort(s *model.Service, n *model.Node) bool {
+	if len(n.Conditions) == 0 {
+		return false
+	}
+	for m := range model.EachPort(s.Ports()...) {
+		app := m.SharedBy(s.SharedPort())
+		if app != "" && n.HasCondition(model.PortUnreachable, model.PortOwner(s.ProcessID(), app, m.Published())) {
+			return true
+		}
+	}
+	return n.HasCondition(model.PortUnreachable, string(s.ProcessID()))
 }
 
 // fails reports whether a service that should be healthy is not, although its instance and its node are.

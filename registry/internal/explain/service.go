@@ -228,6 +228,9 @@ func (w answer) check(s *model.Service, c model.Check, r model.CheckResult) {
 	}
 	w.because("%s", text)
 	w.logs(s)
+	if advice := s.PortCheckAdvice(); advice != "" {
+		w.advise(model.Remedy{Title: "Correct the port", Text: advice})
+	}
 	switch c.Kind {
 	case model.ExecCheck:
 		w.advise(model.Remedy{

@@ -40,7 +40,11 @@ func (r *Registry) DeployService(ctx context.Context, in model.DeployServiceInpu
 		if in.InstanceID == nil {
 			return r.deployWithInstance(v, w, &in)
 		}
-		s := r.NewService(v, &in)
+		complete, err := in.WithImage(nil)
+		if err != nil {
+			return nil, err
+		}
+		s := r.NewService(v, &complete)
 		i, err := hosting(v, *in.InstanceID, s)
 		if err != nil {
 			return nil, err
@@ -87,11 +91,11 @@ func (r *Registry) RegisterService(ctx context.Context, in model.RegisterService
 		return nil, 0, err
 	}
 	return r.createService(ctx, in.RequestID, in, func(v View, w *Writes) (*model.Service, error) {
-		s := r.NewService(v, &model.DeployServiceInput{
-			Name: in.Name, Port: in.Port, Publish: in.Publish, Checks: in.Checks,
-			RegisterWhenStable: completed(in.RegisterWhenStable),
-			StableFor:          in.StableFor, RequireReachable: in.RequireReachable,
-		})
+		complete, err := in.Service()
+		if err != nil {
+			return nil, err
+		}
+		s := r.NewService(v, complete)
 		s.Announced = true
 		i, err := hosting(v, in.InstanceID, s)
 		if err != nil {
@@ -242,7 +246,7 @@ func (r *Registry) AttachService(v View, s *model.Service, i *model.Instance) er
 	} else {
 		s.StatusReason = "its instance is " + string(i.Status)
 	}
-	s.NeverPublished, s.FixedPort = true, s.Publish != nil && s.Publish.Port != 0
+	s.NeverPublished, s.FixedPort = true, s.RequestsFixedPort()
 	return r.givePort(v, s, i)
 }
 

@@ -5,20 +5,26 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// givePort assigns the requested node port to a service, or a free one when it requests any.
+// givePort assigns the requested node ports to a service, and free ones where it requests any.
 func (r *Registry) givePort(v View, s *model.Service, i *model.Instance) error {
-	if s.Publish == nil || i.NodeUID == "" {
+	if i.NodeUID == "" {
 		return nil
 	}
-	p := *s.Publish
-	if p.Port == 0 {
-		if p.Port = v.FreePort(i.NodeUID, p.Protocol, r.PortRange(), r.Opts.Now()); p.Port == 0 {
-			return model.Errorf(model.NoCapacity, "%s", state.NoPort(r.PortRange()))
+	if other, port := v.PortConflict(i.NodeUID, state.ClaimOf(s)); other != nil {
+		field, which := "publish.port", "this port"
+		if len(s.Runtime.Ports) > 0 {
+			field, which = "runtime.ports", "port "+port.String()
 		}
-	} else if other := v.PortHolder(i.NodeUID, p); other != nil && other.ID != s.ID && !state.SharePort(s, other) {
-		return &model.Error{Code: model.Conflict, Field: "publish.port", Message: "the service " + string(other.ID) +
-			" already uses this port of the node: choose another port, or omit it to get a free one"}
+		return &model.Error{Code: model.Conflict, Field: field, Message: "the service " + string(other.ID) +
+			" already uses " + which + " of the node: choose another port, or omit it to get a free one"}
 	}
-	s.Publish = &p
+	if !v.AssignPorts(s, i.NodeUID, r.PortRange(), r.Opts.Now()) {
+		return model.Errorf(model.NoCapacity, "%s", state.NoPort(s, r.PortRange()))
+	}
 	return nil
+}
+
+// PortWarnings returns the warnings about the ports of a service to deploy.
+func (r *Registry) PortWarnings(in model.DeployServiceInput) []model.Warning {
+	return in.PortWarnings(r.catalog.FindImage(r.View(), in.Launch().Image))
 }

@@ -177,7 +177,7 @@ func (f facts) WarningsOf(a *model.App) []model.Warning {
 	v := f.v
 	// The change log, from which the past is read, does not have the acknowledgements.
 	if release := v.Release(a.ID, a.TargetRelease); release != nil && f.past == nil {
-		return volumes.ReviewChange(v, a, a, release).Warnings
+		return append(volumes.ReviewChange(v, a, a, release).Warnings, release.PortWarnings()...)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package nodesync
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -224,16 +225,31 @@ func (f *finder) fit(i *model.Instance, s *model.Service) {
 	if slices.ContainsFunc(others, func(o *model.Service) bool { return !o.Gone() && o.Name == s.Name }) {
 		s.Name = string(s.ID)
 	}
-	if s.Publish == nil || s.Publish.Port == 0 {
-		return
+	if len(s.Ports()) > 0 {
+		f.giveUpTakenPorts(s)
 	}
+}
+
+// giveUpTakenPorts clears the node ports of a found service that other services have now. A range moves as a whole.
+func (f *finder) giveUpTakenPorts(s *model.Service) {
+	holders := map[model.NodePort]model.ServiceID{}
 	for _, other := range f.present {
-		p := other.Publish
-		if !other.Gone() && p != nil && p.Port == s.Publish.Port && p.Protocol == s.Publish.Protocol {
-			s.StatusReason += fmt.Sprintf("; port %d of its node now belongs to service %s: "+
-				"it gets another port when it is adopted", p.Port, other.ID)
-			s.Publish = &model.Published{Protocol: p.Protocol, Address: s.Publish.Address}
-			return
+		for m := range model.EachPort(other.Ports()...) {
+			holders[m.NodePort()] = other.ID
 		}
 	}
+	ports := slices.Clone(s.Ports())
+	reason := ""
+	for i := range ports {
+		for m := range model.EachPort(ports[i]) {
+			if holder := holders[m.NodePort()]; holder != "" {
+				reason = cmp.Or(reason, fmt.Sprintf("; port %s of its node now belongs to service %s: "+
+					"it gets another port when it is adopted", m.NodePort(), holder))
+				ports[i].Port = 0
+				break
+			}
+		}
+	}
+	s.StatusReason += reason
+	s.SetPorts(ports)
 }

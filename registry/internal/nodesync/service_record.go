@@ -56,7 +56,7 @@ func (r *Registry) parseRecord(text string, in model.InstanceID) *serviceRecord 
 	if record.Announced {
 		announced := model.RegisterServiceInput{
 			InstanceID: in, Name: s.Name, Port: s.Port, Publish: s.Publish, Checks: s.Checks,
-			RegisterWhenStable: s.RegisterWhenStable, StableFor: s.StableFor,
+			RegisterWhenStable: s.RegisterWhenStable, StableFor: s.StableFor, Ports: s.Runtime.Ports,
 		}
 		err = announced.Validate()
 	}

@@ -2,6 +2,8 @@ package state
 
 import (
 	"fmt"
+	"iter"
+	"slices"
 	"time"
 
 	"github.com/muster-cloud/muster/model"
@@ -15,95 +17,184 @@ type PortRange struct {
 
 // Rests reports whether a removed service had an assigned port to which clients may still send.
 func (p PortRange) Rests(s *model.Service, now time.Time) bool {
-	return s.Publish != nil && s.Publish.Port != 0 && !s.FixedPort &&
-		s.RemovedAt != nil && now.Sub(*s.RemovedAt) < p.Rest
+	assigned := func(m model.PortMapping) bool { return m.Assigned }
+	return s.RemovedAt != nil && now.Sub(*s.RemovedAt) < p.Rest && slices.ContainsFunc(s.Ports(), assigned)
 }
 
 func (p PortRange) String() string { return fmt.Sprintf("%d to %d", p.From, p.To) }
 
-// NoPort returns the status reason of a service for which no node port is free.
-func NoPort(p PortRange) string {
+// NoPort returns the status reason of a service for which too few node ports are free.
+func NoPort(s *model.Service, p PortRange) string {
+	if len(s.Runtime.Ports) > 0 {
+		return "its node has too few free ports from " + p.String() + ", where a range needs consecutive ones" +
+			": remove services that nobody needs, or widen --publish-from and --publish-to"
+	}
 	return "every port of its node from " + p.String() +
 		" is taken, or rests for " + p.Rest.String() + " after its last service (--address-rest)" +
 		": remove services that nobody needs, or widen --publish-from and --publish-to"
 }
 
-// published calls yield with each service that has a port of the node, or had one until its removal.
-func (v View) published(node model.NodeUID, protocol model.PortProtocol, yield func(*model.Service)) {
-	for i := range tableInstance.all(v, byNode, node) {
-		for _, s := range v.ServicesOf(i.ID) {
-			if s.Publish != nil && s.Publish.Protocol == protocol && s.Publish.Port != 0 {
-				yield(s)
+// portsOn yields each port of the node that a selected service has, or had until its removal.
+func (v View) portsOn(node model.NodeUID, of func(*model.Service) bool) iter.Seq2[*model.Service, model.PortMapping] {
+	return func(yield func(*model.Service, model.PortMapping) bool) {
+		for i := range tableInstance.all(v, byNode, node) {
+			for s := range Where(slices.Values(v.ServicesOf(i.ID)), of) {
+				for m := range model.EachPort(s.Ports()...) {
+					if !yield(s, m) {
+						return
+					}
+				}
 			}
 		}
 	}
 }
 
-// FreePort returns the lowest port of the node in the range that is free and does not rest, or 0. After a restore
-// from a backup it returns the highest, because services that the backup lacks probably have the lowest.
-func (v View) FreePort(node model.NodeUID, protocol model.PortProtocol, of PortRange, now time.Time) int {
-	taken := map[int]bool{}
-	v.published(node, protocol, func(s *model.Service) {
-		if !s.Gone() || of.Rests(s, now) {
-			taken[s.Publish.Port] = true
-		}
-	})
+// lacksPort reports whether a service asks for any free node port and has none yet.
+func lacksPort(s *model.Service) bool {
+	return slices.ContainsFunc(s.Ports(), func(m model.PortMapping) bool { return m.Port == 0 })
+}
+
+// AssignPorts gives a service the node ports that it lacks: the lowest of the range that are free and do not rest.
+// After a restore from a backup it takes the highest, because services that the backup lacks probably have the lowest.
+// If there are too few, it changes nothing and returns false.
+func (v View) AssignPorts(s *model.Service, node model.NodeUID, of PortRange, now time.Time) bool {
+	if !lacksPort(s) {
+		return true
+	}
 	restored := v.Condition(model.Restored)
-	for k := range of.To - of.From + 1 {
-		port := of.From + k
-		if restored != nil && restored.Status == model.Holds {
-			port = of.To - k
+	pool := portPool{
+		PortRange: of,
+		downwards: restored != nil && restored.Status == model.Holds,
+		taken:     map[model.NodePort]bool{},
+		passed:    map[model.PortProtocol]int{},
+	}
+	for other, m := range v.portsOn(node, func(o *model.Service) bool { return !o.Gone() || of.Rests(o, now) }) {
+		if !other.Gone() || m.Assigned {
+			pool.take(m)
 		}
-		if !taken[port] {
-			return port
+	}
+	ports := slices.Clone(s.Ports())
+	pool.take(ports...)
+	for i := range ports {
+		m := &ports[i]
+		if m.Port != 0 {
+			continue
+		}
+		if m.Port = pool.findFree(m.Protocol, m.Size()); m.Port == 0 {
+			return false
+		}
+		m.Assigned = true
+		pool.take(*m)
+	}
+	s.SetPorts(ports)
+	return true
+}
+
+// portPool finds free ports of a node.
+type portPool struct {
+	PortRange
+	downwards bool
+	taken     map[model.NodePort]bool
+	passed    map[model.PortProtocol]int // number of ports at the start of the search that are known to be taken
+}
+
+func (p portPool) take(mappings ...model.PortMapping) {
+	for m := range model.EachPort(mappings...) {
+		p.taken[m.NodePort()] = true
+	}
+}
+
+// findFree returns the first of count consecutive free ports, or 0.
+func (p portPool) findFree(protocol model.PortProtocol, count int) int {
+	free := 0
+	for k := p.passed[protocol]; k <= p.To-p.From; k++ {
+		port, first := p.From+k, p.From+k-free
+		if p.downwards {
+			port, first = p.To-k, p.To-k
+		}
+		if !p.taken[model.NodePort{Port: port, Protocol: protocol}] {
+			if free++; free == count {
+				return first
+			}
+			continue
+		}
+		free = 0
+		if k == p.passed[protocol] {
+			p.passed[protocol]++
 		}
 	}
 	return 0
 }
 
-// PortHolder returns the service that has the node port, or nil.
-func (v View) PortHolder(node model.NodeUID, p model.Published) (found *model.Service) {
-	v.published(node, p.Protocol, func(s *model.Service) {
-		if !s.Gone() && s.Publish.Port == p.Port {
-			found = s
-		}
-	})
-	return found
+// PortClaim has the node ports that a service has or asks for by number.
+type PortClaim struct {
+	service model.ServiceID
+	ports   map[model.NodePort]model.AppID // with the app whose replicas share each
 }
 
-// SharePort reports whether two services may have the same node port.
-func SharePort(a, b *model.Service) bool {
-	return a.SharedPort() != "" && a.SharedPort() == b.SharedPort()
+// ClaimOf returns the claim of a service.
+func ClaimOf(s *model.Service) PortClaim {
+	c := PortClaim{s.ID, map[model.NodePort]model.AppID{}}
+	for m := range model.EachPort(s.Ports()...) {
+		c.ports[m.NodePort()] = m.SharedBy(s.SharedPort())
+	}
+	return c
+}
+
+// SharesWith reports whether another replica of the same app has or had one of the claim's fixed ports.
+func (c PortClaim) SharesWith(other *model.Service) bool {
+	for m := range model.EachPort(other.Ports()...) {
+		if c.shares(other, m) {
+			return true
+		}
+	}
+	return false
+}
+
+func (c PortClaim) shares(other *model.Service, m model.PortMapping) bool {
+	app := c.ports[m.NodePort()]
+	return app != "" && app == m.SharedBy(other.SharedPort())
+}
+
+// PortConflict returns another service that has a port of the claim on the node and does not share it, or nil.
+func (v View) PortConflict(node model.NodeUID, c PortClaim) (*model.Service, model.NodePort) {
+	if len(c.ports) == 0 {
+		return nil, model.NodePort{}
+	}
+	for other, m := range v.portsOn(node, func(o *model.Service) bool { return !o.Gone() && o.ID != c.service }) {
+		if _, claimed := c.ports[m.NodePort()]; claimed && !c.shares(other, m) {
+			return other, m.NodePort()
+		}
+	}
+	return nil, model.NodePort{}
 }
 
 // PortTaken returns a placement constraint for an instance with these services. The constraint returns why a node is
 // unsuitable: another service has a port that one of these asks for. PortTaken returns nil when none asks for a port.
 func (v View) PortTaken(services []*model.Service) func(*model.Node) string {
-	var wanted []*model.Service
+	var claims []PortClaim
 	for _, s := range services {
-		if s != nil && s.Publish != nil && s.Publish.Port != 0 {
-			wanted = append(wanted, s)
+		if s != nil && s.RequestsFixedPort() {
+			claims = append(claims, ClaimOf(s))
 		}
 	}
-	if len(wanted) == 0 {
+	if len(claims) == 0 {
 		return nil
 	}
 	return func(n *model.Node) string {
-		for _, s := range wanted {
-			if other := v.PortHolder(n.UID, *s.Publish); other != nil && !SharePort(s, other) {
-				return fmt.Sprintf("its port %d is that of the service %s", s.Publish.Port, other.ID)
+		for _, c := range claims {
+			if other, port := v.PortConflict(n.UID, c); other != nil {
+				return fmt.Sprintf("its port %s is that of the service %s", port, other.ID)
 			}
 		}
 		return ""
 	}
 }
 
-// PortsOf returns the node ports that the services of an instance have or ask for.
-func (v View) PortsOf(id model.InstanceID) (ports []model.Published) {
+// PortsOf returns the node ports that the services of an instance have or ask for by number.
+func (v View) PortsOf(id model.InstanceID) (ports []model.PortMapping) {
 	for _, s := range v.ServicesOf(id) {
-		if s.Publish != nil && s.Publish.Port != 0 {
-			ports = append(ports, *s.Publish)
-		}
+		ports = append(ports, s.Ports()...)
 	}
-	return ports
+	return slices.DeleteFunc(ports, func(m model.PortMapping) bool { return m.Port == 0 })
 }

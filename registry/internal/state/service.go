@@ -189,16 +189,13 @@ func HealthOf(s *model.Service) model.ServiceHealth {
 // waitsForPort reports whether a service needs a node port and has none. An UNKNOWN service gets one when it is
 // adopted.
 func waitsForPort(s *model.Service) bool {
-	return s.Publish != nil && s.Publish.Port == 0 && !s.Gone() && s.Status != model.ServiceUnknown
+	return lacksPort(s) && !s.Gone() && s.Status != model.ServiceUnknown
 }
 
-// publish assigns a free node port to a service. When there is none, the service becomes FAILED.
+// publish assigns free node ports to a service. When there are too few, the service becomes FAILED.
 func (b *Batch) publish(s *model.Service, node model.NodeUID) {
-	p := *s.Publish
-	p.Port = b.View.FreePort(node, p.Protocol, b.ports, b.meta.at)
-	s.Publish = &p
-	if p.Port == 0 {
-		s.Status, s.StatusReason = model.ServiceFailed, NoPort(b.ports)
+	if !b.View.AssignPorts(s, node, b.ports, b.meta.at) {
+		s.Status, s.StatusReason = model.ServiceFailed, NoPort(s, b.ports)
 		s.Health = model.HealthBad
 	}
 }

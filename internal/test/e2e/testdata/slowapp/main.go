@@ -1,11 +1,12 @@
 // Command slowapp is a web server that starts and stops slowly and keeps connections open. It answers with $VERSION and
-// its host name. $FAULT makes it crash, stay unhealthy or flap.
+// its host name, also over UDP. $FAULT makes it crash, stay unhealthy or flap.
 package main
 
 import (
 	"context"
 	"fmt"
 	"log"
+	"net"
 	"net/http"
 	"os"
 	"os/signal"
@@ -34,9 +35,21 @@ func main() {
 		}
 		fmt.Fprintln(w, os.Getenv("VERSION"), host)
 	})
+	go answerDatagrams(os.Getenv("VERSION") + " " + host)
 	server := &http.Server{Addr: ":8080"}
 	go func() { log.Print(server.ListenAndServe()) }()
 	<-stop.Done()
 	_ = server.Shutdown(context.Background())
 	time.Sleep(500 * time.Millisecond)
+}
+
+func answerDatagrams(answer string) {
+	conn, err := net.ListenPacket("udp", ":8080")
+	for err == nil {
+		var from net.Addr
+		if _, from, err = conn.ReadFrom(make([]byte, 1)); err == nil {
+			_, _ = conn.WriteTo([]byte(answer), from)
+		}
+	}
+	log.Print(err)
 }

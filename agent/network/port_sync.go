@@ -1,0 +1,110 @@
+package network
+
+import (
+	"net/netip"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+// Sync forwards exactly these ports and removes all others, in one transaction. Each needs a port number, and an owner
+// may have many. Sync returns the errors of Publish by publication, and forwards the others. If two owners want a
+// port, the one that has it keeps it. With an error of its own, Sync has changed nothing.
+func (p *Publisher) Sync(wanted []Publication) (refused []error, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err := p.loadLocked(); err != nil {
+		return nil, err
+	}
+	next, refused := p.holdAllLocked(wanted)
+	var all, gone []Publication
+	for _, one := range next {
+		all = append(all, one.Publication)
+	}
+	for g, old := range p.all {
+		if next[g] == nil {
+			gone = append(gone, old.Publication)
+		}
+	}
+	if len(all)+len(gone) == 0 {
+		return refused, nil
+	}
+	if err := p.network.forwardPorts(all, gone, len(all) > 0); err != nil {
+		releaseExcept(next, p.all)
+		return nil, err
+	}
+	releaseExcept(p.all, next)
+	for g, old := range p.all {
+		if one := next[g]; one != nil && one.Owner != old.Owner {
+			one.six.close() // its connections are those of the former owner
+			one.six = nil
+		}
+	}
+	p.all = next
+	for i, want := range wanted {
+		if refused[i] == nil {
+			refused[i] = next[want.gate()].relay()
+		}
+	}
+	return refused, nil
+}
+
+// holdAllLocked returns the wanted publications with their sockets, and the errors of those that cannot have theirs.
+func (p *Publisher) holdAllLocked(wanted []Publication) (map[gate]*published, []error) {
+	next := map[gate]*published{}
+	for _, want := range wanted {
+		if there := p.all[want.gate()]; there != nil && there.Owner == want.Owner {
+			next[want.gate()] = there // it stays as it is if the new form is invalid
+		}
+	}
+	refused := make([]error, len(wanted))
+	local := cacheIsLocal()
+	for i, want := range wanted {
+		if want.At.IsUnspecified() {
+			want.At = netip.Addr{}
+		}
+		if refused[i] = want.validate(local); refused[i] == nil {
+			refused[i] = p.holdLocked(want, next)
+		}
+	}
+	return next, refused
+}
+
+// holdLocked adds a publication to next, with the present sockets of its port or with a new one.
+func (p *Publisher) holdLocked(want Publication, next map[gate]*published) error {
+	g := want.gate()
+	if want.Port == 0 {
+		return model.InvalidField("port", "0 is not between 1 and 65535")
+	}
+	if err := next[g].refuse(want); err != nil {
+		return err
+	}
+	if there := p.all[g]; there != nil {
+		next[g] = &published{Publication: want, held: there.held, six: there.six}
+		return nil
+	}
+	held, err := hold(g)
+	if err == nil {
+		next[g] = &published{Publication: want, held: held}
+	}
+	return err
+}
+
+// releaseExcept closes the sockets of the ports that kept does not have.
+func releaseExcept(all, kept map[gate]*published) {
+	for g, one := range all {
+		if kept[g] == nil {
+			one.release()
+		}
+	}
+}
+
+// cacheIsLocal returns a form of isLocal that asks the kernel once for each address.
+func cacheIsLocal() func(netip.Addr) bool {
+	known := map[netip.Addr]bool{}
+	return func(addr netip.Addr) bool {
+		if _, asked := known[addr]; !asked {
+			known[addr] = isLocal(addr)
+		}
+		return known[addr]
+	}
+}

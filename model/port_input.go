@@ -1,0 +1,187 @@
+package model
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+)
+
+// checkPorts refuses invalid mappings, too many ports, and a node port that occurs twice.
+func checkPorts(field string, ports []PortMapping) error {
+	total := 0
+	taken := map[NodePort]bool{}
+	for i, m := range ports {
+		item := fmt.Sprintf("%s[%d]", field, i)
+		if err := m.validate(item); err != nil {
+			return err
+		}
+		if total += m.Size(); total > MaxPorts {
+			return InvalidField(field, "there are more than %d ports; each port of a range counts", MaxPorts)
+		}
+		for one := range EachPort(m) {
+			if taken[one.NodePort()] {
+				return InvalidField(item, "port %s of the node is listed twice; give it one target and one address",
+					one.NodePort())
+			}
+			taken[one.NodePort()] = true
+		}
+	}
+	return nil
+}
+
+func (m PortMapping) validate(field string) error {
+	switch p := m.Published(); {
+	case m.Port < 0 || m.Port > lastPort:
+		return InvalidField(field+".port", "%d is not between 1 and 65535; omit it for any free port", m.Port)
+	case m.Target < 0 || m.Target > lastPort:
+		return InvalidField(field+".target", "%d is not between 1 and 65535", m.Target)
+	case m.Count < 0 || m.Count > MaxPorts:
+		return InvalidField(field, "a range has 1 to %d ports", MaxPorts)
+	case max(m.Port, m.Target)+m.Size()-1 > lastPort:
+		return InvalidField(field, "the range ends above 65535")
+	case p.Protocol != TCP && p.Protocol != UDP:
+		return InvalidField(field+".protocol", "%.80q is not supported; use TCP or UDP", m.Protocol)
+	case !p.addressIsValid():
+		return InvalidField(field+".address", "%.80q is not an IPv4 address; use one of the node's, 0.0.0.0 for all "+
+			"of them, or 127.0.0.1 for none", m.Address)
+	}
+	return nil
+}
+
+// checkOnePortForm refuses a single port beside a list that lacks it. So what the API shows is a valid input.
+func checkOnePortForm(single *Published, list []PortMapping) error {
+	if single == nil || len(list) == 0 {
+		return nil
+	}
+	for _, m := range list {
+		if m.Port != 0 && m.Port < single.Port && single.Port < m.Port+m.Size() {
+			m.Port = single.Port
+		}
+		if m.Published() == *single {
+			return nil
+		}
+	}
+	return InvalidField("publish", "there is a list of ports too; move this port into the list")
+}
+
+// resolvePorts completes the list of ports, and derives Port and Publish from it. given is the port of the original
+// input; in.Port may be the image's by now. A list that Port and Publish describe completely is dropped, so that both
+// spellings give the same release, which every agent can run.
+func (in *DeployServiceInput) resolvePorts(given int, exposed []ImagePort) error {
+	if given == NoPort {
+		in.Port = 0
+	}
+	ports := slices.Clone(in.Runtime.Ports)
+	if len(ports) == 0 {
+		return nil
+	}
+	if err := first(checkPorts("runtime.ports", ports), checkOnePortForm(in.Publish, ports)); err != nil {
+		return err
+	}
+	sameNumbers := len(ports) > 1 && keepsNumbers(ports, in.Port, exposed)
+	for i := range ports {
+		m := &ports[i]
+		m.Count = m.Size()
+		m.Protocol = cmp.Or(m.Protocol, TCP)
+		if sameNumbers || m.Count > 1 {
+			m.Target = cmp.Or(m.Target, m.Port)
+		}
+		if m.Target = cmp.Or(m.Target, in.Port); m.Target == 0 {
+			return InvalidField(fmt.Sprintf("runtime.ports[%d]", i),
+				"there is no port to lead to; give a target, as in 80:8080")
+		}
+	}
+	if given == 0 {
+		in.Port = ports[0].Target
+	}
+	in.Publish = publishedFor(ports, in.Port)
+	if len(ports) == 1 && ports[0].Count == 1 && in.Publish != nil {
+		ports = nil
+	}
+	in.Runtime.Ports = ports
+	return nil
+}
+
+// keepsNumbers reports whether the mappings without a target lead to their own numbers instead of the service's port.
+func keepsNumbers(ports []PortMapping, servicePort int, exposed []ImagePort) bool {
+	isExposed := map[NodePort]bool{}
+	for _, p := range exposed {
+		isExposed[NodePort(p)] = true
+	}
+	return servicePort == 0 || slices.ContainsFunc(ports, func(m PortMapping) bool {
+		if m.Target == 0 && isExposed[m.NodePort()] {
+			return true
+		}
+		m.Target = cmp.Or(m.Target, m.Port)
+		return m.leadsTo(servicePort)
+	})
+}
+
+// withoutReplacedPorts returns the settings of an app without the node ports that the input replaces or resets. Publish
+// and Runtime.Ports are two forms of one setting.
+func (in *DeployAppInput) withoutReplacedPorts(s AppSettings) AppSettings {
+	list := in.Runtime.Ports
+	resets := slices.Contains(in.Reset, "publish") || slices.Contains(in.Reset, "ports")
+	if in.Publish == nil && list == nil && !resets {
+		return s
+	}
+	port := valueOr(s.Port, 0)
+	needsPort := func(m PortMapping) bool { return m.Target == 0 || m.leadsTo(port) }
+	switch old := s.Runtime.Ports; {
+	case len(list) == 0 && port == 0 && len(old) > 0 && old[0].Target != 0:
+		s.Port = new(old[0].Target) // 81 after 80:8080 still leads to 8080
+	case len(list) > 0 && s.Publish != nil && !slices.ContainsFunc(list, needsPort):
+		s.Port = nil // it was the target of the replaced port
+	}
+	s.Publish = nil
+	s.Runtime.Ports = nil
+	return s
+}
+
+// PortWarnings warns if a single node port without a target leads to the default port of an image that also exposes
+// the node port's number. image may be nil.
+func (in *DeployServiceInput) PortWarnings(image *Image) []Warning {
+	ports := in.Ports()
+	if in.Port != 0 || len(ports) != 1 || ports[0].Target != 0 || image == nil || image.OCI == nil {
+		return nil
+	}
+	published := ports[0].NodePort()
+	complete := *in
+	complete.runImage(&image.OCI.Config)
+	exposed := slices.Contains(image.OCI.Config.Ports, ImagePort(published))
+	if !exposed || ports[0].Size() > 1 || complete.Port == published.Port {
+		return nil
+	}
+	return []Warning{{
+		Code: WarnPortTarget,
+		Message: fmt.Sprintf("port %s of the node leads to port %d of %s, although its image exposes %d too",
+			published, complete.Port, in.Name, published.Port),
+		Avoid:       fmt.Sprintf("deploy with --port %d", published.Port),
+		Acknowledge: fmt.Sprintf("deploy with --port %d", complete.Port),
+	}}
+}
+
+// PortWarnings does the same as DeployServiceInput.PortWarnings for the settings of a release.
+func (r *Release) PortWarnings() []Warning {
+	in := r.Settings.service(r.Spec.Name)
+	in.Env = r.Env
+	return in.PortWarnings(r.Image())
+}
+
+// portCheck returns the check that an app with a TCP port has by default.
+func portCheck() Check {
+	return Check{Name: "tcp", Kind: TCPCheck, Interval: 5 * time.Second, Tries: 2}
+}
+
+// PortCheckAdvice returns what to do about a new replica that fails the default check of its port, or "".
+func (s *Service) PortCheckAdvice() string {
+	failed := len(s.CheckResults) == 1 && s.CheckResults[0].Status == CheckCritical
+	isNew := s.Replica != nil && !s.Replica.Serving
+	if !failed || !isNew || len(s.Checks) != 1 || !reflect.DeepEqual(s.Checks[0], portCheck().WithDefaults()) {
+		return ""
+	}
+	return fmt.Sprintf("if the app does not listen on port %d, deploy it with another --port, or with --port none",
+		s.Port)
+}

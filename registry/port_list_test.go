@@ -1,0 +1,173 @@
+package registry_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/muster-cloud/muster/model"
+)
+
+type mappings = []model.PortMapping
+
+func withPorts(ports mappings) model.DeployAppInput {
+	return model.DeployAppInput{AppSettings: model.AppSettings{Runtime: model.Runtime{Ports: ports}}}
+}
+
+func serviceWithPorts(name string, ports mappings) model.DeployServiceInput {
+	return model.DeployServiceInput{
+		Name:    name,
+		Type:    new(model.Nano),
+		Command: []string{"serve"},
+		Runtime: model.Runtime{Ports: ports},
+	}
+}
+
+func TestPortList_IsAssignedAndRests(t *testing.T) {
+	f := newFarm(t, 4096)
+	deploy := func(name, want string, ports mappings) *model.Service {
+		t.Helper()
+		s, _, err := f.DeployService(ctx, serviceWithPorts(name, ports))
+		wantCode(t, err, "")
+		same(t, name, want, fmt.Sprint(s.Ports()))
+		return s
+	}
+	a := deploy("a", "[30002-30003:10-11 30001:20 30000:30 30000:30/udp]",
+		mappings{{Target: 10, Count: 2}, {Port: 30001, Target: 20}, {Target: 30}, {Target: 30, Protocol: model.UDP}})
+	same(t, "publish", 30002, a.Publish.Port)
+	same(t, "port", 10, a.Port)
+
+	overlap := mappings{{Port: 80}, {Port: 30003, Count: 5}}
+	_, _, err := f.DeployService(ctx, serviceWithPorts("b", overlap))
+	wantCode(t, err, model.NoCapacity)
+	_, _, err = f.RegisterService(ctx, model.RegisterServiceInput{InstanceID: a.InstanceID, Name: "b", Ports: overlap})
+	if wantCode(t, err, model.Conflict); !strings.Contains(err.Error(), "port 30003") {
+		t.Error(err)
+	}
+
+	queued := serviceWithPorts("queued", mappings{{Port: 30000, Target: 1}, {Target: 2}, {Target: 3}})
+	queued.Queue = true
+	waiting, _, err := f.DeployService(ctx, queued)
+	wantCode(t, err, "")
+	_, _, err = f.RemoveService(ctx, a.ID)
+	wantCode(t, err, "")
+	eventually(t, "the queued service is placed", func() bool {
+		f.reportAll()
+		return f.Instance(waiting.InstanceID).NodeUID != ""
+	})
+	same(t, "beside resting ports", "[30000:1 30001:2 30004:3]", fmt.Sprint(f.View().Service(waiting.ID).Ports()))
+
+	largest := slices.Repeat(mappings{{Target: 80}}, model.MaxPorts)
+	s, _, err := f.DeployService(ctx, serviceWithPorts("largest", largest))
+	wantCode(t, err, "")
+	same(t, "the last port", 31004, s.Ports()[model.MaxPorts-1].Port)
+	deploy("range", "[31005-32004:1-1000]", mappings{{Target: 1, Count: model.MaxPorts}})
+	_, _, err = f.DeployService(ctx, serviceWithPorts("more", largest))
+	wantCode(t, err, model.NoCapacity)
+}
+
+func TestPortList_ReplicasShareOnlyFixedPorts(t *testing.T) {
+	f := newFarm(t, 4096)
+	dns := model.PortMapping{Port: 53, Target: 53, Protocol: model.UDP}
+	in := webApp(2)
+	in.Runtime.Ports = mappings{{Target: 80}, dns}
+	release := f.deployApp(in).Release
+	for k, s := range f.ReplicasOf(f.become(model.AppRunning, "")) {
+		same(t, s.Name, fmt.Sprintf("[%d:80 53:53/udp]", 30000+k), fmt.Sprint(s.Ports()))
+	}
+	same(t, "the release after the same input", 1, f.deployApp(in).Release.Number)
+	same(t, "the ports of beforeDeploy", 0, len(new(release.Replica(0)).Ports()))
+
+	_, _, err := f.DeployService(ctx, serviceWithPorts("other", mappings{{Port: 443, Target: 443}}))
+	wantCode(t, err, "")
+	f.add(8192)
+	same(t, "with a free port", []string{"web-1 REPLACE n1", "web-2 REPLACE n1"},
+		f.planned(withPorts(mappings{{Port: 444}, dns})))
+	same(t, "with a taken port", []string{"web-1 WAIT ", "web-2 WAIT "}, f.planned(withPorts(mappings{{Port: 443}, dns})))
+	f.deployApp(withPorts(mappings{{Port: 30000}, dns}))
+	f.become(model.AppDeploying, "its port 30000 is that of the service")
+}
+
+func TestPortList_AndPublishAreOneSetting(t *testing.T) {
+	f := newFarm(t, 4096)
+	f.deployApp(webApp(0))
+	single := model.DeployAppInput{}
+	single.Publish = &model.Published{Port: 81, Protocol: model.TCP}
+	none := model.DeployAppInput{}
+	none.Port = new(model.NoPort)
+	list := withPorts(mappings{{Port: 81, Target: 90}, {Port: 82}})
+	for k, step := range []struct {
+		in   model.DeployAppInput
+		want string // release, port, node ports, checks, features
+	}{
+		{single, "2 80 [81:80] 1 []"},
+		{withPorts(mappings{{Port: 81, Target: 80}}), "2 80 [81:80] 1 []"},
+		{single, "2 80 [81:80] 1 []"},
+		{withPorts(mappings{{Port: 81, Target: 90}}), "3 90 [81:90] 1 []"},
+		{list, "4 90 [81:90 82:82] 1 [port-lists]"},
+		{single, "5 90 [81:90] 1 []"},
+		{list, "6 90 [81:90 82:82] 1 [port-lists]"},
+		{model.DeployAppInput{Reset: []string{"publish"}}, "7 90 [] 1 []"},
+		{none, "8 0 [] 0 []"},
+	} {
+		r := f.deployApp(step.in).Release
+		got := fmt.Sprint(r.Number, r.Spec.Port, r.Spec.Ports(), len(r.Spec.Checks), r.Spec.Runtime.RequiredFeatures())
+		same(t, fmt.Sprint("step ", k), step.want, got)
+	}
+}
+
+func TestPortTarget_IsWarnedOf(t *testing.T) {
+	f := newFarm(t, 4096)
+	config := model.ImageConfig{
+		Command: []string{"serve"},
+		Ports:   []model.ImagePort{{Port: 4369, Protocol: model.TCP}, {Port: 5672, Protocol: model.TCP}},
+	}
+	_, _, err := f.PutImage(ctx, model.Image{
+		Name:   "mq",
+		Digest: "sha256:" + strings.Repeat("1", 64),
+		OCI:    &model.OCIImage{Architectures: []string{"amd64", "arm64"}, Config: config},
+	})
+	wantCode(t, err, "")
+	in := model.DeployAppInput{}
+	in.Image = new("mq")
+	in.Publish = &model.Published{Port: 5672, Protocol: model.TCP}
+	same(t, "of an app", 1, len(f.deployApp(in).Warnings))
+	same(t, "of a service", 1, len(f.PortWarnings(model.DeployServiceInput{Image: "mq", Publish: in.Publish})))
+	same(t, "acknowledged", 0, len(f.deployApp(model.DeployAppInput{Acknowledge: []string{model.WarnPortTarget}}).Warnings))
+	in.Port = new(4369)
+	same(t, "with a port", 0, len(f.deployApp(in).Warnings))
+}
+
+// TestPortList_AfterARestore finds a service of which one port has been given to another meanwhile.
+func TestPortList_AfterARestore(t *testing.T) {
+	dir := t.TempDir()
+	w := open(t, setup{dir: dir})
+	node := nodeInput("a", 4, 4096)
+	node.Features = model.Features()
+	registered, err := w.RegisterNode(ctx, node)
+	wantCode(t, err, "")
+	a := &agentOf{node: registered.Node}
+	w.stop()
+	restore := snapshot(t, dir)
+	deploy := func(name string, ports mappings) {
+		w = open(t, setup{dir: dir})
+		w.returns(t, a.node)
+		_, _, err := w.DeployService(ctx, serviceWithPorts(name, ports))
+		wantCode(t, err, "")
+	}
+	deploy("lost", mappings{{Port: 80}, {Port: 90, Count: 3}})
+	a.runServices(t, w)
+	w.stop()
+	restore()
+	deploy("new", mappings{{Port: 91, Target: 91}})
+	a.reports(t, w)
+	same(t, "when it is found", "[80:80 any:90-92]", fmt.Sprint(a.assigned(t, w, "lost").Ports()))
+	for s := range w.View().Services() {
+		if s.Name == "lost" {
+			_, _, err := w.AdoptInstance(ctx, s.InstanceID)
+			wantCode(t, err, "")
+			same(t, "when it is adopted", "[80:80 32765-32767:90-92]", fmt.Sprint(w.View().Service(s.ID).Ports()))
+		}
+	}
+}

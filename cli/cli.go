@@ -129,18 +129,27 @@ func newRootCommand(cli *kit.CLI) *cobra.Command {
 	root.Version = buildversion.ReadInfo().String()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().Bool("version", false, "print the version")
-	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
-		cli.RecordGivenFlags(c)
-		return cli.FinishFlags(c.Flags())
-	}
 	root.SetIn(cli.Std.In)
 	root.SetOut(cli.Std.Out)
 	root.SetErr(cli.Std.Err)
 	kit.DeclareSettings(root.PersistentFlags(), cli.DeclareSharedFlags)
 	root.SetFlagErrorFunc(kit.ExplainFlagError)
 	root.SetUsageFunc(func(c *cobra.Command) error { return help.PrintUsage(cli, c) })
-	flagvalue.AcceptSpellings(kit.WalkCommands(root))
+	prepareFlags(cli, root)
 	cli.RegisterCompletions(root)
 	kit.AddSuggestions(root)
 	return root
+}
+
+// prepareFlags adds what the flags of all commands have in common.
+func prepareFlags(cli *kit.CLI, root *cobra.Command) {
+	repeats := flagvalue.WatchRepeats(kit.WalkCommands(root))
+	flagvalue.AcceptSpellings(kit.WalkCommands(root))
+	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
+		for _, warning := range repeats() {
+			cli.Notify("warning: %s", warning)
+		}
+		cli.RecordGivenFlags(c)
+		return cli.FinishFlags(c.Flags())
+	}
 }

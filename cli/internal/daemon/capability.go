@@ -12,6 +12,8 @@ type capabilitiesValue struct{ set *model.CapabilitySet }
 
 func (v capabilitiesValue) Type() string { return "names" }
 
+func (v capabilitiesValue) IsList() bool { return true }
+
 func (v capabilitiesValue) String() string { return strings.Join(v.set.Names(), ",") }
 
 func (v capabilitiesValue) Set(text string) error {

@@ -24,6 +24,7 @@ func TestJourney(t *testing.T) {
 	if testing.Short() {
 		return
 	}
+	j.step("more ports", j.addPorts)
 	j.outage("reboot", func() { j.reboot(j.first, true) })
 	j.outage("power failure", func() { j.reboot(j.second, false) })
 	j.step("drain", j.drainFirstHost)

@@ -24,10 +24,11 @@ type Network struct {
 	// default: none.
 	Made func(what, machine string)
 
-	key  string
-	mu   sync.Mutex // one change at a time
-	want desired
-	done settled
+	key       string
+	mu        sync.Mutex // one change at a time
+	want      desired
+	done      settled
+	confirmed confirmedPorts
 
 	firewall firewall
 	kept     *netlink.Bridge // the bridge whose MAC address has been fixed; nil: not done yet

@@ -172,17 +172,16 @@ func (n *Network) led() ([]Publication, error) {
 	if !slices.ContainsFunc(tables, func(t *nftables.Table) bool { return t.Name == n.ports().Name }) {
 		return nil, nil
 	}
-	return n.ledIn(conn)
+	return n.ledIn(conn, n.sharedIn(conn))
 }
 
 // ledIn reads the forwarded ports from the table, which must exist.
-func (n *Network) ledIn(conn *nftables.Conn) ([]Publication, error) {
+func (n *Network) ledIn(conn *nftables.Conn, shared map[gate][]nftables.SetElement) ([]Publication, error) {
 	found, err := conn.GetSetElements(n.portMap())
 	if err != nil {
 		return nil, fmt.Errorf("read the forwarded ports from the nftables table %s: %w", n.ports().Name, err)
 	}
 	var all []Publication
-	shared := n.sharedIn(conn)
 	for _, e := range found {
 		if p, ok := publicationOf(e); ok {
 			p.Also = others(shared[p.gate()], p.To)

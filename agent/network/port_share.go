@@ -1,7 +1,6 @@
 package network
 
 import (
-	"errors"
 	"net/netip"
 	"slices"
 	"strings"
@@ -98,19 +97,12 @@ func others(all []nftables.SetElement, except netip.AddrPort) Targets {
 	return TargetsOf(targets...)
 }
 
-// queueShared replaces the buckets of the ports that are gone or have changed by those of the missing ones.
-func (n *Network) queueShared(t *transaction, shared *nftables.Set, gone, missing []Publication) error {
-	var old, made []nftables.SetElement
-	if slices.ContainsFunc(gone, func(p Publication) bool { return p.Also != Targets{} }) {
-		there := n.sharedIn(t.Conn)
-		for _, p := range gone {
-			old = append(old, there[p.gate()]...)
-		}
+// collectBuckets returns the elements of sharedMap for all publications.
+func collectBuckets(all []Publication, bucketsOf func(Publication) []nftables.SetElement) (made []nftables.SetElement) {
+	for _, p := range all {
+		made = append(made, bucketsOf(p)...)
 	}
-	for _, p := range missing {
-		made = append(made, sharedElements(p)...)
-	}
-	return errors.Join(t.deleteElements(shared, old), t.addElements(shared, made))
+	return made
 }
 
 // Available returns the error that Publish would return because another owner or a process has the port.

@@ -20,6 +20,34 @@ type settled struct {
 	repairs    int // number of transactions so far
 }
 
+// confirmedPorts are the ports that the kernel forwards at a generation of its ruleset. They save reading the maps,
+// which takes seconds for a thousand shared ports.
+type confirmedPorts struct {
+	generation uint32 // 0: unknown
+	ports      []Publication
+}
+
+// confirmPorts records the desired ports after a transaction, unless another program has changed rules since before.
+func (n *Network) confirmPorts(before uint32, changed bool) {
+	expected := before
+	if changed {
+		expected++
+	}
+	if before != 0 && n.want.knowsPorts && generation() == expected {
+		n.confirmed = confirmedPorts{expected, n.want.ports}
+	}
+}
+
+// presentPorts returns the ports in the existing table, and a function for the buckets of each.
+func (n *Network) presentPorts(t *transaction) ([]Publication, func(Publication) []nftables.SetElement, error) {
+	if c := n.confirmed; c.generation != 0 && c.generation == generation() {
+		return c.ports, sharedElements, nil
+	}
+	shared := n.sharedIn(t.Conn)
+	ports, err := n.ledIn(t.Conn, shared)
+	return ports, func(p Publication) []nftables.SetElement { return shared[p.gate()] }, err
+}
+
 // settleRules brings both tables of nftables into the desired state, in one transaction. They exist as long as the
 // bridge does.
 func (n *Network) settleRules() error {
@@ -46,6 +74,7 @@ func (n *Network) settleTables() (masquerading, forwarding error) {
 		_, forwarding = transact(forward)
 		return masquerading, forwarding
 	}
+	n.confirmPorts(now.generation, changed)
 	if changed {
 		n.done.repairs++ // the next call checks the result
 		return nil, nil
@@ -166,16 +195,18 @@ func (n *Network) queuePorts(t *transaction, there bool, beside []netip.Prefix) 
 		if err := n.addPorts(t, ports, shared, beside); err != nil {
 			return err
 		}
-		return errors.Join(t.addElements(ports, elements(n.want.ports)), n.queueShared(t, shared, nil, n.want.ports))
+		return errors.Join(t.addElements(ports, elements(n.want.ports)),
+			t.addElements(shared, collectBuckets(n.want.ports, sharedElements)))
 	}
-	now, err := n.ledIn(t.Conn)
+	now, bucketsOf, err := n.presentPorts(t)
 	if err != nil {
 		return err
 	}
 	missing, gone := without(n.want.ports, now), without(now, n.want.ports)
 	t.missed = append(t.missed, missedBy(missing)...)
 	return errors.Join(
-		n.queueShared(t, shared, gone, missing),
+		t.deleteElements(shared, collectBuckets(gone, bucketsOf)),
+		t.addElements(shared, collectBuckets(missing, sharedElements)),
 		t.deleteElements(ports, elements(gone)),
 		t.addElements(ports, elements(missing)),
 	)

@@ -80,7 +80,7 @@ func (u *unit) onStuck(w wanted, started time.Time) func(string) {
 	return func(name string) { u.m.supervisor.Fail(w.ref(), started, "its check "+name+" stayed CRITICAL") }
 }
 
-// publish requests the service's node ports from the publisher, without those that the registry has given away.
+// publish requests the service's node ports from the publisher, except ports that the registry has given away.
 func (u *unit) publish(w wanted) {
 	mappings := w.service.Ports()
 	if len(mappings) == 0 || w.addr == "" {

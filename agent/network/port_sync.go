@@ -8,7 +8,7 @@ import (
 
 // Sync forwards exactly these ports and removes all others, in one transaction. Each needs a port number, and an owner
 // may have many. Sync returns the errors of Publish by publication, and forwards the others. If two owners want a
-// port, the one that has it keeps it. With an error of its own, Sync has changed nothing.
+// port, its present owner keeps it. If err is set, Sync has changed nothing.
 func (p *Publisher) Sync(wanted []Publication) (refused []error, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -48,7 +48,7 @@ func (p *Publisher) Sync(wanted []Publication) (refused []error, err error) {
 	return refused, nil
 }
 
-// holdAllLocked returns the wanted publications with their sockets, and the errors of those that cannot have theirs.
+// holdAllLocked returns the wanted publications with their sockets, and an error for each refused one.
 func (p *Publisher) holdAllLocked(wanted []Publication) (map[gate]*published, []error) {
 	next := map[gate]*published{}
 	for _, want := range wanted {

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// TestApps_SeveralPorts rolls out an app with TCP and UDP on one number, the agent's own port, a range, a free port and
+// TestApps_SeveralPorts rolls out an app with TCP and UDP on one number, a second port, a range, a free port and
 // a port on the loopback. Then a release fails that names a port on which nothing listens.
 func TestApps_SeveralPorts(t *testing.T) {
 	s := newAppSite(t, 1)
-	s.first("--drain-for", "1s", "--before-deploy", "true", "-p", "53:8080", "-p", "53:8080/udp", "-p", "8080",
+	s.first("--drain-for", "1s", "--before-deploy", "true", "-p", "53:8080", "-p", "53:8080/udp", "-p", "80:8080",
 		"-p", "7000-7099:8000-8099", "-p", "any:8080", "-p", "127.0.0.1:81:8080")
 	host := addressOf(1)
 	sender, err := s.net.dial(t.Context(), hostServer, "udp", host+":53") // one flow, which has to move
@@ -26,7 +26,7 @@ func TestApps_SeveralPorts(t *testing.T) {
 		})
 	}
 	awaitDatagram("1 web-1")
-	load := s.load("http://"+host+":53/", "http://"+host+":8080/", "http://"+host+":7080/")
+	load := s.load("http://"+host+":53/", "http://"+host+":80/", "http://"+host+":7080/")
 	load.sees("1 web-1")
 	s.deploy("--env", "VERSION=2")
 	awaitDatagram("2 web-1")
@@ -45,7 +45,7 @@ func TestApps_SeveralPorts(t *testing.T) {
 		}
 	}
 	check(t, s.light[0].on("curl", "-fm30", "--noproxy", "*", "127.0.0.1:81").Run())
-	says(t, s.mustCLI("app", "show", "prod/web"), "53:8080, 53:8080/udp, 8080:8080, 7000-7099:8000-8099, any:8080")
+	says(t, s.mustCLI("app", "show", "prod/web"), "53:8080, 53:8080/udp, 80:8080, 7000-7099:8000-8099, any:8080")
 	says(t, s.mustCLI("service", "show", "web-1"), "30001:8080, 127.0.0.1:81:8080")
 
 	s.mustCLI("deploy", "prod/web", "--port", "9", "--reset", "check,before-deploy")

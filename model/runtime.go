@@ -48,13 +48,15 @@ type Runtime struct {
 	DNSSearch []string `json:"dnsSearch,omitzero" feature:"container-settings" of:"instance"`
 	// DNSOptions lists options of /etc/resolv.conf, in place of the node's.
 	DNSOptions []string `json:"dnsOptions,omitzero" feature:"container-settings" of:"instance"`
+	// Ports are the node ports of a service for which Publish is not enough.
+	Ports []PortMapping `json:"ports,omitzero" feature:"port-lists"`
 }
 
 func (r Runtime) validate() error {
 	if d := r.StopGrace; d != nil && (*d < 0 || *d > MaxStopGrace) {
 		return InvalidField("runtime.stopGrace", "%s is not between 0s and %s", *d, MaxStopGrace)
 	}
-	return first(r.validateValues(), r.validateLists())
+	return first(r.validateValues(), r.validateLists(), checkPorts("runtime.ports", r.Ports))
 }
 
 // StopGraceOr returns StopGrace, or fallback if it is not set.

@@ -70,15 +70,13 @@ func (n *Network) forwardPorts(all, gone []Publication, more bool) error {
 		n.want, n.done.generation = before, 0
 		return fmt.Errorf("forward the node ports: %w", err)
 	}
-	var ended []netlink.CustomConntrackFilter
-	for _, p := range gone {
-		// If the port stays, queuePorts has removed the flows to targets that it no longer has.
-		stays := slices.ContainsFunc(all, func(other Publication) bool { return other.gate() == p.gate() })
-		if p.Protocol == model.UDP && !stays {
-			ended = append(ended, forwardedFlows(p))
-		}
+	ended := datagramPortsOf(gone)
+	for port := range datagramPortsOf(all) {
+		delete(ended, port) // queuePorts has removed the flows to targets that the port no longer has
 	}
-	forgetFlows(ended...)
+	if len(ended) > 0 {
+		forgetFlows(forwardedFlows(ended))
+	}
 	return nil
 }
 
@@ -174,17 +172,16 @@ func (n *Network) led() ([]Publication, error) {
 	if !slices.ContainsFunc(tables, func(t *nftables.Table) bool { return t.Name == n.ports().Name }) {
 		return nil, nil
 	}
-	return n.ledIn(conn)
+	return n.ledIn(conn, n.sharedIn(conn))
 }
 
 // ledIn reads the forwarded ports from the table, which must exist.
-func (n *Network) ledIn(conn *nftables.Conn) ([]Publication, error) {
+func (n *Network) ledIn(conn *nftables.Conn, shared map[gate][]nftables.SetElement) ([]Publication, error) {
 	found, err := conn.GetSetElements(n.portMap())
 	if err != nil {
 		return nil, fmt.Errorf("read the forwarded ports from the nftables table %s: %w", n.ports().Name, err)
 	}
 	var all []Publication
-	shared := n.sharedIn(conn)
 	for _, e := range found {
 		if p, ok := publicationOf(e); ok {
 			p.Also = others(shared[p.gate()], p.To)
@@ -221,8 +218,9 @@ func (n *Network) addPorts(conn *transaction, ports, shared *nftables.Set, besid
 	chain := func(name string, kind nftables.ChainType, hook *nftables.ChainHook, priority *nftables.ChainPriority) *nftables.Chain {
 		return conn.AddChain(&nftables.Chain{Name: name, Table: table, Type: kind, Hooknum: hook, Priority: priority})
 	}
+	note := n.noteOf(beside)
 	rule := func(c *nftables.Chain, exprs ...[]expr.Any) {
-		conn.AddRule(&nftables.Rule{Table: table, Chain: c, Exprs: slices.Concat(exprs...), UserData: n.noteOf(beside)})
+		conn.AddRule(&nftables.Rule{Table: table, Chain: c, Exprs: slices.Concat(exprs...), UserData: note})
 	}
 	others := chain("prerouting", nftables.ChainTypeNAT, nftables.ChainHookPrerouting, nftables.ChainPriorityNATDest)
 	for _, l := range n.limits() {

@@ -97,26 +97,12 @@ func others(all []nftables.SetElement, except netip.AddrPort) Targets {
 	return TargetsOf(targets...)
 }
 
-// queueShared replaces the buckets of the ports that are gone or have changed by those of the missing ones.
-func (n *Network) queueShared(t *transaction, shared *nftables.Set, gone, missing []Publication) error {
-	if len(gone) > 0 {
-		there := n.sharedIn(t.Conn)
-		for _, p := range gone {
-			if old := there[p.gate()]; len(old) > 0 {
-				if err := t.SetDeleteElements(shared, keys(old)); err != nil {
-					return err
-				}
-			}
-		}
+// collectBuckets returns the elements of sharedMap for all publications.
+func collectBuckets(all []Publication, bucketsOf func(Publication) []nftables.SetElement) (made []nftables.SetElement) {
+	for _, p := range all {
+		made = append(made, bucketsOf(p)...)
 	}
-	for _, p := range missing {
-		if made := sharedElements(p); len(made) > 0 {
-			if err := t.SetAddElements(shared, made); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return made
 }
 
 // Available returns the error that Publish would return because another owner or a process has the port.

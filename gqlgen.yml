@@ -117,6 +117,8 @@ models:
     model: github.com/muster-cloud/muster/model.CheckResult
   RestartPolicyInput:
     model: github.com/muster-cloud/muster/model.RestartPolicy
+  FileMountInput:
+    model: github.com/muster-cloud/muster/model.FileMount
   RuntimeInput:
     model: github.com/muster-cloud/muster/model.Runtime
   RegistrationSpecInput:

@@ -24,19 +24,26 @@ func (a *Agent) pull(ctx context.Context, s step) bool {
 	if s.verb != launch && s.verb != relaunch || s.wanted.ImageDigest == "" || a.o.Images == nil || a.o.Images.Has(s.wanted.ImageDigest) {
 		return true
 	}
+	return a.downloadFor(ctx, s, "pulling image "+s.wanted.BaseImage, func(ctx context.Context) error {
+		return a.o.Images.Pull(ctx, s.wanted.BaseImage, s.wanted.ImageDigest)
+	})
+}
+
+// downloadFor runs a download as pull describes it. Meanwhile, reports have the note.
+func (a *Agent) downloadFor(ctx context.Context, s step, note string, download func(context.Context) error) bool {
 	pulling, cancel := context.WithCancel(ctx)
 	defer cancel()
 	a.mu.Lock()
 	wanted := a.wantedLocked(s.machine)
 	if wanted {
-		a.state.pulls[s.machine] = pull{cancel: cancel, note: "pulling image " + s.wanted.BaseImage}
+		a.state.pulls[s.machine] = pull{cancel: cancel, note: note}
 	}
 	a.mu.Unlock()
 	if !wanted {
 		return false
 	}
 	a.reportDue.raise()
-	err := a.o.Images.Pull(pulling, s.wanted.BaseImage, s.wanted.ImageDigest)
+	err := download(pulling)
 	a.mu.Lock()
 	delete(a.state.pulls, s.machine)
 	wanted = a.wantedLocked(s.machine)

@@ -96,6 +96,7 @@ func (a *Agent) pass(ctx context.Context) (due map[string]step, drain time.Durat
 	a.wantServices(machines)
 	due, drain, settled := a.choose(machines, wasBusy)
 	unused = a.retire(machines)
+	a.deleteUnusedMountedFiles(machines)
 	if settled {
 		a.saveRevive()
 	}
@@ -212,7 +213,8 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 		a.passDue.raise()
 		a.reportDue.raise()
 	}()
-	if !a.pull(ctx, s) || !a.awaitVolumes(ctx, s) { // before taking a slot, so that other steps need not wait
+	// Before taking a slot, so that other steps need not wait.
+	if !a.pull(ctx, s) || !a.fetchMountedFiles(ctx, s) || !a.awaitVolumes(ctx, s) {
 		return
 	}
 	select {

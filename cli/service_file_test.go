@@ -146,7 +146,7 @@ func TestServiceFile_ErrorsHaveLineAndKeyButNoValue(t *testing.T) {
 		"dir: hunter":                                      "dir",
 		"env: {A=hunter: b}":                               "env",
 		volume + "hunter":                                  "volumes[1]",
-		volume + "hunter:/b":                               "volumes[1].name",
+		volume + "hunter:/b:subpath=../hunter":             "volumes[1].subpath",
 		volume + "hunter!:/b":                              "volumes[1].name",
 		volume + "b:/a hunter":                             "volumes[1].path",
 		volume + "b:/hunter/":                              "volumes[1].path",

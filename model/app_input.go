@@ -127,6 +127,7 @@ func (in *DeployAppInput) Validate() error {
 		in.BackupSettings.validate(),
 		in.Runtime.validate(),
 		checkOnePortForm(in.Publish, in.Runtime.Ports),
+		in.Runtime.checkMountFiles(in.Volumes),
 		checkEnv(in.Env),
 		checkTemporaryVolumes(in.TemporaryVolumes),
 		checkWarningCodes("acknowledge", in.Acknowledge),

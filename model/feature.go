@@ -10,7 +10,6 @@ import (
 // that needs a feature is placed only on nodes that have it. The tags of Runtime name further features.
 const (
 	FeatureLeases         = "leases"           // stops an instance whose lease expires
-	FeatureManyMounts     = "many-mounts"      // accepts more than 16 mounts
 	FeatureOCIImages      = "oci-images"       // also capabilities, stop signals, HEALTHCHECK and exec's tools
 	FeatureRestartOnCheck = "restart-on-check" // applies RestartPolicy.OnCheck
 	FeatureServiceVolumes = "service-volumes"  // makes the user of a service the owner of its volumes
@@ -21,6 +20,8 @@ const (
 	FeatureRestic = "restic"
 	// FeatureVolumeIDs is advertised by agents that store an id with each volume, and check it before each use.
 	FeatureVolumeIDs = "volume-ids"
+	// FeatureExtendedMounts covers subpaths, one volume at several paths, mounts below /run, and more than 16 mounts.
+	FeatureExtendedMounts = "extended-mounts"
 )
 
 // MaxFeatures is the maximum number of features of a node.
@@ -31,7 +32,7 @@ func Features() []string {
 	features := append(runtimeFeatures(),
 		architectureFeature+runtime.GOARCH,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
-		FeatureUploads, FeatureVolumeTasks, FeatureManyMounts,
+		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts,
 	)
 	slices.Sort(features)
 	return features

@@ -77,7 +77,7 @@ func (c *ImageConfig) Unmounted(mounts []VolumeMount) []string {
 	for _, p := range c.Volumes {
 		mounted := slices.ContainsFunc(mounts, func(m VolumeMount) bool { return Within(p, m.Path) })
 		nested := slices.ContainsFunc(c.Volumes, func(dir string) bool { return dir != p && Within(p, dir) })
-		valid := CheckVolumeMounts("volumes", []VolumeMount{{Name: "v", Path: p}}) == nil && !Within(p, "/var/run")
+		valid := checkMountPoint("volumes", p) == nil && !Within(p, "/run") && !Within(p, "/var/run")
 		if !mounted && !nested && valid {
 			paths = append(paths, p)
 		}

@@ -69,7 +69,7 @@ func (r *Release) OwnVolumes() []string {
 	}
 	temporary := func(path string) bool { return slices.Contains(r.TemporaryVolumes, path) }
 	durable := ImageConfig{Volumes: slices.DeleteFunc(slices.Clone(r.OCI.Config.Volumes), temporary)}
-	return durable.Unmounted(r.Spec.Volumes)
+	return durable.Unmounted(slices.Concat(r.Spec.Volumes, r.Spec.Runtime.FileMountPoints()))
 }
 
 // SharedVolumes returns the names of the volumes whose mounts are acknowledged as shared.

@@ -13,6 +13,8 @@ const MaxStopGrace = time.Hour
 type Runtime struct {
 	// StopGrace is the time between the stop signal and the kill; nil: the agent's --stop-grace.
 	StopGrace *time.Duration `json:"stopGrace,omitzero" feature:"stop-grace"`
+	// MountFiles lists files and directories from the server to mount.
+	MountFiles []FileMount `json:"mountFiles,omitzero" feature:"mounted-files" of:"instance"`
 	// Init says whether muster-init is process 1. If false, the program is. The default is true, except for images
 	// with s6-overlay.
 	Init *bool `json:"init,omitzero" feature:"container-settings" of:"instance"`

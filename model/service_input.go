@@ -110,6 +110,7 @@ func (in *DeployServiceInput) validate() error {
 		checkWords("command", in.Command),
 		checkSignalIfAny("stopSignal", in.StopSignal),
 		in.Runtime.validate(),
+		in.Runtime.checkMountFiles(in.Volumes),
 		checkEnv(in.Env),
 		exposure{in.Name, in.Port, in.Publish, in.Checks, in.RegisterWhenStable, in.StableFor}.validate(),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),

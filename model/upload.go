@@ -7,9 +7,9 @@ const UploadScheme = "upload"
 
 // Upload is a file that the server stores for services: a tar file or a single executable.
 type Upload struct {
-	URL    string `json:"url"`    // for DeployServiceInput.DeployURL
-	SHA256 string `json:"sha256"` // in lower-case hex
-	Size   int64  `json:"size"`   // in bytes
+	URL    string `json:"url,omitempty"` // for DeployServiceInput.DeployURL
+	SHA256 string `json:"sha256"`        // in lower-case hex
+	Size   int64  `json:"size"`          // in bytes
 }
 
 // UploadURL returns the deployUrl of an upload. A single executable gets the name in its instance.
@@ -38,4 +38,17 @@ func checkUpload(deployURL, sha256 string) error {
 		return InvalidField("sha256", "the upload has the checksum %s, not %.80q", sum, sha256)
 	}
 	return nil
+}
+
+// StoredFiles returns the files on the server that a service needs: the ids of its mounted files, and the checksum of
+// its upload.
+func (s *Service) StoredFiles() []string {
+	if s.Gone() {
+		return nil
+	}
+	names := s.Runtime.MountedFileIDs()
+	if checksum := UploadChecksum(s.DeployURL); checksum != "" {
+		names = append(names, checksum)
+	}
+	return names
 }

@@ -38,6 +38,8 @@ type VolumeMount struct {
 	ReadOnly bool   `json:"readOnly,omitempty"`
 	// Shared acknowledges that the volume has other writers, or belongs to another app.
 	Shared bool `json:"shared,omitempty"`
+	// Subpath is the directory or file in the volume to mount, relative to it; empty: the whole volume.
+	Subpath string `json:"subpath,omitempty"`
 }
 
 // Volume is a named directory on a node that persists after the instances that use it.
@@ -85,7 +87,9 @@ type VolumeConnection struct {
 func (c *VolumeConnection) TotalCount() int { return c.Count() }
 
 // reserved returns the directories of an instance in which nothing can be mounted.
-func reserved() []string { return []string{"/proc", "/sys", "/dev", "/run"} }
+func reserved() []string {
+	return []string{"/proc", "/sys", "/dev", "/run/host", "/run/muster-init", "/run/muster-tools"}
+}
 
 // Within reports whether the clean absolute path p is dir or below it.
 func Within(p, dir string) bool {
@@ -120,11 +124,8 @@ func CheckVolumeMounts(field string, mounts []VolumeMount) error {
 			return err
 		}
 		for _, m := range mounts[:i] {
-			switch {
-			case m.Path == mounts[i].Path:
+			if m.Path == mounts[i].Path {
 				return InvalidField(at+".path", "two volumes have the path %s; use different paths", m.Path)
-			case m.Name != "" && m.Name == mounts[i].Name:
-				return InvalidField(at+".name", "the volume %s is listed twice; remove one", m.Name)
 			}
 		}
 	}
@@ -146,16 +147,23 @@ func (m *VolumeMount) check(at string) error {
 			return err
 		}
 	}
-	if err := CheckPath(at+".path", m.Path); err != nil {
+	return first(checkMountPoint(at+".path", m.Path), m.checkSubpath(at+".subpath"))
+}
+
+// checkMountPoint refuses a path of an instance at which nothing can be mounted.
+func checkMountPoint(field, p string) error {
+	if err := CheckPath(field, p); err != nil {
 		return err
 	}
-	if m.Path == "/" {
-		return InvalidField(at+".path", "a volume cannot replace the root directory; use a path such as /data")
+	switch p {
+	case "/":
+		return InvalidField(field, "a mount cannot replace the root directory; use a path such as /data")
+	case "/run":
+		return InvalidField(field, "/run itself is reserved in every instance; use a path below it")
 	}
-	taken := func(dir string) bool { return Within(m.Path, dir) }
-	if i := slices.IndexFunc(reserved(), taken); i >= 0 {
-		return InvalidField(at+".path",
-			"%q is in %s, which is reserved in every instance; use another path such as /data", m.Path, reserved()[i])
+	if i := slices.IndexFunc(reserved(), func(dir string) bool { return Within(p, dir) }); i >= 0 {
+		return InvalidField(field,
+			"%q is in %s, which is reserved in every instance; use another path such as /data", p, reserved()[i])
 	}
 	return nil
 }

@@ -44,7 +44,13 @@ func TestLaunchInstanceInput_Volumes(t *testing.T) {
 		"in /run":                        {[]model.VolumeMount{{Name: "a", Path: "/run/host/x"}}, "volumes[0].path"},
 		"a path that is too long":        {[]model.VolumeMount{{Name: "a", Path: "/" + strings.Repeat("x", model.MaxPathBytes)}}, "volumes[0].path"},
 		"a path twice":                   {[]model.VolumeMount{data, {HostPath: "/srv", Path: "/data"}}, "volumes[1].path"},
-		"a name twice":                   {[]model.VolumeMount{data, {Name: "data", Path: "/again"}}, "volumes[1].name"},
+		"a name twice":                   {[]model.VolumeMount{data, {Name: "data", Path: "/again"}}, ""},
+		"/run":                           {[]model.VolumeMount{{Name: "a", Path: "/run"}}, "volumes[0].path"},
+		"below /run":                     {[]model.VolumeMount{{Name: "a", Path: "/run/secrets"}}, ""},
+		"a subpath":                      {[]model.VolumeMount{{Name: "a", Path: "/x", Subpath: "b/c"}}, ""},
+		"a subpath that climbs":          {[]model.VolumeMount{{Name: "a", Path: "/x", Subpath: "../b"}}, "volumes[0].subpath"},
+		"an absolute subpath":            {[]model.VolumeMount{{Name: "a", Path: "/x", Subpath: "/b"}}, "volumes[0].subpath"},
+		"a subpath of the host":          {[]model.VolumeMount{{HostPath: "/a", Path: "/x", Subpath: "b"}}, "volumes[0].subpath"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := model.LaunchInstanceInput{Type: model.Nano, Image: "minimal", Volumes: c.volumes}

@@ -28,6 +28,7 @@ type (
 	Servers      = core.Servers
 	Certificates = core.Certificates
 	Uploads      = core.Uploads
+	MountedFiles = core.MountedFiles
 )
 
 // The defaults of Options.

@@ -12,6 +12,7 @@ import (
 
 // runtimeExamples has values for the fields of model.Runtime that do not accept those of fillValue.
 var runtimeExamples = model.Runtime{
+	MountFiles: []model.FileMount{{Path: "/etc/app.conf", ID: fileID(1), Writable: true, UID: new(0), Mode: "0440"}},
 	Init:       new(false),
 	Tmpfs:      []string{"/tmp:size=64m"},
 	Devices:    []string{"/dev/net/tun"},

@@ -14,7 +14,8 @@ import (
 	"github.com/muster-cloud/muster/server"
 )
 
-// storeFiles stores a tree, an OCI image and the upload of an app. It returns their files by path in a data directory.
+// storeFiles stores a tree, an OCI image and the upload and mounted file of an app. It returns their files by path in a
+// data directory.
 func (c *several) storeFiles(rootFS []byte) map[string][]byte {
 	t, ctx := c.t, c.t.Context()
 	_, err := c.api.ImportImage(ctx, "tree", "here", bytes.NewReader(rootFS))
@@ -30,6 +31,7 @@ func (c *several) storeFiles(rootFS []byte) map[string][]byte {
 	check(t, err)
 	var in model.DeployAppInput
 	check(t, json.Unmarshal([]byte(`{"name":"site","image":"tree","replicas":0,"deployUrl":"`+upload.URL+`"}`), &in))
+	in.Runtime.MountFiles = uploadMountedFile(t, c.api, "a")
 	_, err = c.api.DeployApp(ctx, in)
 	check(t, err)
 	files, dir := map[string][]byte{}, c.dir(c.settle())
@@ -40,8 +42,8 @@ func (c *several) storeFiles(rootFS []byte) map[string][]byte {
 			check(t, err)
 		}
 	}
-	if len(files) != 4 {
-		t.Fatalf("there are %d files, want an archive, a manifest, a layer and an upload", len(files))
+	if len(files) != 5 {
+		t.Fatalf("there are %d files, want an archive, a manifest, a layer, an upload and a mounted file", len(files))
 	}
 	return files
 }

@@ -26,7 +26,8 @@ func (t *term) routes() []route {
 		{"POST /sign-out", model.ForAnyKey, t.signOut()},
 		{"PUT /images/{name}", model.ForOperator, t.putImage()},
 		{"GET /images/blobs/{digest}", model.ForNode, t.getImage()},
-		{"PUT /uploads/{name}", model.ForOperator, t.putUpload()},
+		{"PUT /uploads/{name}", model.ForOperator, t.putUpload(t.storeUpload)},
+		{"PUT /mounted-files", model.ForOperator, t.putUpload(t.storeMountedFile)},
 		{"GET /uploads/{sha256}", model.ForNode, t.getUpload()},
 		{"/volume-backups/{job}/{name}/{path...}", model.ForNode, t.volumeBackups()},
 		{"GET /backup", model.ForAdmin, t.getBackup()},
@@ -49,7 +50,7 @@ func (r route) action() string {
 	switch r.pattern {
 	case "PUT /images/{name}":
 		return "importImage"
-	case "PUT /uploads/{name}":
+	case "PUT /uploads/{name}", "PUT /mounted-files":
 		return "upload"
 	case "POST " + joinPath:
 		return "joinServer"

@@ -36,6 +36,7 @@ func ways() map[string]way {
 		"PUT /images/{name}":                     {open: admin + operator, method: "PUT", path: "/images/x", body: "no archive"},
 		"GET /images/blobs/{digest}":             {open: admin + node, method: "GET", path: "/images/blobs/sha256:" + strings.Repeat("a", 64)},
 		"PUT /uploads/{name}":                    {open: admin + operator + scopedOperator, method: "PUT", path: "/uploads/x"},
+		"PUT /mounted-files":                     {open: admin + operator + scopedOperator, method: "PUT", path: "/mounted-files"},
 		"GET /uploads/{sha256}":                  {open: admin + node, method: "GET", path: "/uploads/none"},
 		"/volume-backups/{job}/{name}/{path...}": {open: admin + node, method: "GET", path: "/volume-backups/job-1/none/config"},
 		"GET /backup":                            {open: admin, method: "GET", path: "/backup"},

@@ -57,7 +57,7 @@ func (s *Server) newTerm(ctx context.Context) (t *term, err error) {
 		Store: s.store, History: s.store, Hub: t.hub, Agents: s.agents, Logger: s.log, KeysChanged: t.expel,
 		RolloutStep: o.RolloutStep, Backups: t.backups, Uploads: s.uploads, HasVolumeTarget: s.repositories != nil,
 		ImageSource: imageSource{s.images, t}, Logins: s.store, Feed: t.discovery, Servers: &t.members,
-		Files: &t.lostFiles,
+		Files: &t.lostFiles, MountedFiles: mountedFiles{s},
 	}
 	if s.authority != nil {
 		deps.Certificates = s.authority

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -28,13 +27,12 @@ func (s *Server) openUploads() (err error) {
 	return err
 }
 
-// putUpload stores the files of a service: PUT /uploads/NAME with a tar file or an executable as the body, and
-// optionally Content-Digest. The response is a model.Upload as JSON.
-func (t *term) putUpload() http.Handler {
+// putUpload stores the body of a request, which may have a Content-Digest. The response is a model.Upload as JSON.
+func (t *term) putUpload(store func(*http.Request, *http.ResponseController) (model.Upload, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		control := http.NewResponseController(w)
 		_ = control.SetWriteDeadline(time.Time{}) // a deadline that has passed cannot always be extended
-		stored, err := t.storeUpload(r, control)
+		stored, err := store(r, control)
 		_ = control.SetWriteDeadline(time.Now().Add(imageStall))
 		if err != nil {
 			t.registry.AuditRefused(model.PrincipalOf(r.Context()), err)
@@ -46,6 +44,7 @@ func (t *term) putUpload() http.Handler {
 	})
 }
 
+// storeUpload serves PUT /uploads/NAME, with a tar file or an executable as the body.
 func (t *term) storeUpload(r *http.Request, control *http.ResponseController) (u model.Upload, err error) {
 	name := r.PathValue("name")
 	if err := model.CheckName("name", name); err != nil {
@@ -64,7 +63,7 @@ func (t *term) storeUpload(r *http.Request, control *http.ResponseController) (u
 }
 
 // getUpload sends an upload: GET /uploads/SHA256, with support for ranges. A node gets only the uploads of the
-// services that it runs.
+// services that it runs. It gets their mounted files by id in the same way.
 func (t *term) getUpload() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		checksum := r.PathValue("sha256")
@@ -99,32 +98,39 @@ func (t *term) sweepUploads(ctx context.Context) {
 	}
 }
 
-// addUploads adds the uploads of services to a backup. Unlike images, they are always included: the server may have the
-// only copy. The manifest lists missing and damaged uploads.
+// addUploads adds the uploads and mounted files of services to a backup. Unlike images, they are always included: the
+// server may have the only copy. The manifest lists missing and damaged ones.
 func (t *term) addUploads(ctx context.Context, b *snapshot, state *model.State) (err error) {
-	faults, services := map[string]string{}, slices.Clone(state.Services)
-	for _, r := range pinnedReleases(state) { // a stopped app has no services
-		services = append(services,
-			&model.Service{ID: model.ServiceID(r.ID), Name: r.Spec.Name, DeployURL: r.Spec.DeployURL})
-	}
-	for _, service := range services {
-		checksum := model.UploadChecksum(service.DeployURL)
-		if checksum == "" || service.Gone() {
-			continue
-		}
-		if _, seen := faults[checksum]; !seen {
-			if faults[checksum], err = t.addUpload(ctx, b, checksum); err != nil {
-				return err
+	faults := map[string]string{}
+	for _, service := range slices.Concat(state.Services, releasesAsServices(state)) {
+		for _, checksum := range service.StoredFiles() {
+			if _, seen := faults[checksum]; !seen {
+				if faults[checksum], err = t.addUpload(ctx, b, checksum); err != nil {
+					return err
+				}
 			}
-		}
-		if fault := faults[checksum]; fault != "" {
-			t.log.Warn("the upload of a service is not in the backup; upload the files again",
-				"service", service.ID, "sha256", checksum, "reason", fault)
-			b.manifest.UploadsLeftOut = append(b.manifest.UploadsLeftOut,
-				fmt.Sprintf("%s (%s, %s)", service.Name, service.ID, fault))
+			if fault := faults[checksum]; fault != "" {
+				t.log.Warn("the upload of a service is not in the backup; upload the files again",
+					"service", service.ID, "sha256", checksum, "reason", fault)
+				b.manifest.UploadsLeftOut = append(b.manifest.UploadsLeftOut,
+					fmt.Sprintf("%s (%s, %s)", service.Name, service.ID, fault))
+			}
 		}
 	}
 	return nil
+}
+
+// releasesAsServices returns for each release a service with the files that the server retains for it.
+func releasesAsServices(state *model.State) (services []*model.Service) {
+	for _, r := range pinnedReleases(state) {
+		services = append(services,
+			&model.Service{ID: model.ServiceID(r.ID), Name: r.Spec.Name, DeployURL: r.Spec.DeployURL})
+	}
+	for _, r := range state.Releases {
+		services = append(services,
+			&model.Service{ID: model.ServiceID(r.ID), Name: r.Spec.Name, Runtime: r.Spec.Runtime})
+	}
+	return services
 }
 
 // addUpload adds an intact upload to a backup. For any other, it returns "missing" or "damaged".
@@ -138,8 +144,7 @@ func (t *term) addUpload(ctx context.Context, b *snapshot, checksum string) (fau
 		return "", err
 	}
 	defer f.Close()
-	sum := sha256.New()
-	if _, err := io.Copy(sum, &cancelable{ctx, f}); err != nil || fmt.Sprintf("%x", sum.Sum(nil)) != checksum {
+	if upload.Verify(checksum, &cancelable{ctx, f}) != nil {
 		return "damaged", ctx.Err()
 	}
 	return "", b.add(f.Name())

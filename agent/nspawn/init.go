@@ -191,23 +191,8 @@ func (s *supervisor) fillRun() error {
 		return err
 	}
 	defer to.Close()
-	top, err := from.Stat(".")
-	if err != nil {
-		return err
-	}
-	dir, err := openDir(to, ".")
-	if err != nil {
-		return err
-	}
-	names, err := namesIn(from, ".", -1)
-	err = errors.Join(err, dir.Chown(int(statOf(top).Uid), int(statOf(top).Gid)), dir.Chmod(top.Mode()), dir.Close())
 	c := treeCopy{from: from, to: to, below: ".", linked: map[uint64]string{}}
-	for _, name := range names {
-		if _, missing := to.Lstat(name); missing != nil {
-			err = errors.Join(err, c.copy(context.Background(), name))
-		}
-	}
-	return err
+	return c.merge(context.Background(), ".")
 }
 
 // allowUsers lets every user of a machine listen on ports below 1024 and ping, as in Docker.

@@ -28,6 +28,9 @@ func (m machine) mount(r record) error {
 	if err := errors.Join(r.stage(), r.limit()); err != nil {
 		return err
 	}
+	if err := m.stageFiles(r); err != nil {
+		return err
+	}
 	options := fmt.Sprintf(",upperdir=%s/upper,workdir=%s/work", r.layers(), r.layers())
 	deadline := time.Now().Add(2 * time.Second)
 	for {

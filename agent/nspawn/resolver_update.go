@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // resolversFile has the texts of /etc/resolv.conf that a running machine was given since its start.
@@ -33,7 +34,8 @@ func (d *Driver) UpdateResolvers(ctx context.Context) error {
 	}
 	var errs []error
 	for _, m := range all {
-		if m.State != driver.Running || m.Spec.Addr == "" {
+		hides := func(f model.FileMount) bool { return model.Within("/"+resolvConf, f.Path) }
+		if m.State != driver.Running || m.Spec.Addr == "" || slices.ContainsFunc(m.Spec.Runtime.MountFiles, hides) {
 			continue
 		}
 		if err := d.updateResolver(ctx, d.machine(m.Spec.Machine), text); err != nil && ctx.Err() == nil {

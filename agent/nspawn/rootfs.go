@@ -140,7 +140,7 @@ func (r rootfs) complete(launch record) error {
 	if err := r.setHostname(launch.Spec); err != nil { // a machine must start with a full disk too
 		fmt.Fprintln(os.Stderr, "the host name was not written to /etc:", err)
 	}
-	if err := r.checkMountPoints(launch.Spec.Volumes); err != nil {
+	if err := errors.Join(r.checkMountPoints(launch.Spec.Volumes), r.checkFileMounts(launch)); err != nil {
 		return err
 	}
 	if launch.Init != nil {
@@ -199,7 +199,7 @@ func (r rootfs) isRun(path string) bool {
 func (r rootfs) checkMountPoints(volumes []model.VolumeMount) error {
 	for _, v := range volumes {
 		hides := func(o model.VolumeMount) bool { return o.Path != v.Path && model.Within(v.Path, o.Path) }
-		if v.Name == "" || slices.ContainsFunc(volumes, hides) {
+		if v.Name == "" || v.Subpath != "" || slices.ContainsFunc(volumes, hides) {
 			continue
 		}
 		if f, err := r.locate(v.Path + "/"); err == nil {

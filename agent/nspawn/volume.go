@@ -203,7 +203,8 @@ func (d *Driver) binds(spec driver.Spec) ([]bind, error) {
 	}
 	var all []bind
 	for _, v := range spec.Volumes {
-		b := bind{Root: filepath.Join(state, "volumes"), Rel: v.Name, At: v.Path, ReadOnly: v.ReadOnly}
+		b := bind{Root: filepath.Join(state, "volumes"), At: v.Path, ReadOnly: v.ReadOnly}
+		b.Rel = filepath.Join(v.Name, v.Subpath)
 		b.Private = v.Name != ""
 		if v.Name == "" {
 			if b.Root, b.Rel, err = d.allowed(v.HostPath); err != nil {
@@ -297,7 +298,7 @@ func (b bind) open() (int, error) {
 // bindArguments returns the arguments that make systemd-nspawn mount the staged binds.
 func (r record) bindArguments() []string {
 	var args []string
-	for n, b := range r.Binds {
+	for n, b := range r.allBinds() {
 		flag := "--bind="
 		if b.ReadOnly {
 			flag = "--bind-ro="

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/muster-cloud/muster/agent/driver"
 	"github.com/muster-cloud/muster/model"
@@ -41,20 +42,23 @@ func (d *Driver) volumeGrants(r record, ref driver.ProcessRef) ([]volumeGrant, e
 		return refOf(name) != ref && !d.serviceAt(refOf(name)).has("exit.json")
 	})
 	var mounts []string
-	for _, b := range r.Binds {
+	for _, b := range r.allBinds() {
 		mounts = append(mounts, b.At)
 	}
 	var grants []volumeGrant
-	for n, v := range r.Spec.Volumes {
+	// Subpaths come first: until then, their files would be data of another user in the rest of the volume.
+	for _, n := range slices.Backward(outermostFirst(r.Spec.Volumes)) {
+		v := r.Spec.Volumes[n]
 		if !writable(v) {
 			continue
 		}
-		same := func(other model.VolumeMount) bool { return writable(other) && other.Name == v.Name }
+		same := func(other model.VolumeMount) bool { return writable(other) && other.Overlaps(v) }
 		shared := hasNeighbour || slices.ContainsFunc(machines, func(m driver.Status) bool {
 			return m.Spec.Machine != ref.Machine && m.State != driver.Exited &&
 				slices.ContainsFunc(m.Spec.Volumes, same)
 		})
-		grants = append(grants, volumeGrant{r.Binds[n], rootfs(r.Root), mounts, shared, r.Lower})
+		points := slices.Concat(mounts, subpathsIn(v, r.Spec.Volumes))
+		grants = append(grants, volumeGrant{r.Binds[n], rootfs(r.Root), points, shared, r.Lower})
 	}
 	return grants, nil
 }
@@ -84,7 +88,9 @@ func (r serviceRecord) grantVolumes(log io.Writer) {
 // other mounts. The volume's directory comes last, so the next start continues after a crash.
 func (g volumeGrant) grant(who account) error {
 	volume, err := g.Bind.openRoot()
-	if err != nil {
+	if errors.Is(err, syscall.ENOTDIR) { // a subpath that is a file keeps its owner
+		return nil
+	} else if err != nil {
 		return err
 	}
 	defer volume.Close()

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/muster-cloud/muster/model"
 )
 
 // An empty volume is seeded with the files that the image has at its path. The volume's directory cannot be replaced,
@@ -32,19 +34,30 @@ func (d *Driver) seedVolumes(ctx context.Context, r record) error {
 		return err
 	}
 	defer done()
-	for n, v := range r.Spec.Volumes {
-		if v.Name == "" {
-			continue
+	for _, n := range outermostFirst(r.Spec.Volumes) {
+		if v := r.Spec.Volumes[n]; v.Name != "" {
+			if err := d.seedVolume(ctx, v, r.Binds[n], image); err != nil {
+				return err
+			}
 		}
-		unlock, err := d.keys.lock(ctx, "volumes/"+v.Name)
-		if err != nil {
-			return err
+	}
+	return nil
+}
+
+// seedVolume creates the subpath of a mount if it is missing, and seeds what the mount shows.
+func (d *Driver) seedVolume(ctx context.Context, v model.VolumeMount, b bind, image rootfs) error {
+	unlock, err := d.keys.lock(ctx, "volumes/"+v.Name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if v.Subpath != "" {
+		if err := (bind{Root: b.Root, Rel: v.Name}).createDirs(v.Subpath); err != nil {
+			return fmt.Errorf("the subpath %s of the volume %s: %w", v.Subpath, v.Name, err)
 		}
-		err = r.Binds[n].seed(ctx, image)
-		unlock()
-		if err != nil {
-			return fmt.Errorf("copy %s of the image to the volume %s: %w", v.Path, v.Name, seedError(err, v.Path))
-		}
+	}
+	if err := b.seed(ctx, image); err != nil {
+		return fmt.Errorf("copy %s of the image to the volume %s: %w", v.Path, v.Name, seedError(err, v.Path))
 	}
 	return nil
 }

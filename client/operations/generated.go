@@ -9430,6 +9430,7 @@ fragment Instance on Instance {
 		hostPath
 		path
 		readOnly
+		subpath
 	}
 	diskLimitMb
 	status
@@ -9687,6 +9688,7 @@ fragment Release on Release {
 			hostPath
 			path
 			readOnly
+			subpath
 		}
 		capabilities
 		labels
@@ -9759,6 +9761,14 @@ fragment Release on Release {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -9917,6 +9927,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -10406,6 +10424,7 @@ fragment Release on Release {
 			hostPath
 			path
 			readOnly
+			subpath
 		}
 		capabilities
 		labels
@@ -10478,6 +10497,14 @@ fragment Release on Release {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -10637,6 +10664,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -11240,6 +11275,7 @@ fragment Instance on Instance {
 		hostPath
 		path
 		readOnly
+		subpath
 	}
 	diskLimitMb
 	status
@@ -11473,6 +11509,7 @@ fragment Instance on Instance {
 		hostPath
 		path
 		readOnly
+		subpath
 	}
 	diskLimitMb
 	status
@@ -11666,6 +11703,7 @@ fragment Instance on Instance {
 		hostPath
 		path
 		readOnly
+		subpath
 	}
 	diskLimitMb
 	status
@@ -12292,6 +12330,7 @@ fragment Instance on Instance {
 		hostPath
 		path
 		readOnly
+		subpath
 	}
 	diskLimitMb
 	status
@@ -12908,6 +12947,14 @@ fragment PageInfo on PageInfo {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -13824,6 +13871,7 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 				hostPath
 				path
 				readOnly
+				subpath
 			}
 			diskLimitMb
 			drain
@@ -13899,6 +13947,14 @@ query ReadAssignments ($uid: ID!, $incarnation: Int64!) {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -14584,6 +14640,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -15073,6 +15137,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -15335,6 +15407,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -15481,6 +15561,7 @@ fragment Release on Release {
 			hostPath
 			path
 			readOnly
+			subpath
 		}
 		capabilities
 		labels
@@ -15553,6 +15634,14 @@ fragment Release on Release {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -15630,6 +15719,7 @@ fragment Instance on Instance {
 		hostPath
 		path
 		readOnly
+		subpath
 	}
 	diskLimitMb
 	status
@@ -15801,6 +15891,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -16287,6 +16385,7 @@ fragment Release on Release {
 			hostPath
 			path
 			readOnly
+			subpath
 		}
 		capabilities
 		labels
@@ -16359,6 +16458,14 @@ fragment Release on Release {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -16874,6 +16981,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -17121,6 +17236,7 @@ fragment Instance on Instance {
 		hostPath
 		path
 		readOnly
+		subpath
 	}
 	diskLimitMb
 	status
@@ -17292,6 +17408,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -17437,6 +17561,7 @@ fragment Instance on Instance {
 		hostPath
 		path
 		readOnly
+		subpath
 	}
 	diskLimitMb
 	status
@@ -17608,6 +17733,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -17725,6 +17858,7 @@ fragment Instance on Instance {
 		hostPath
 		path
 		readOnly
+		subpath
 	}
 	diskLimitMb
 	status
@@ -18308,6 +18442,7 @@ fragment Instance on Instance {
 		hostPath
 		path
 		readOnly
+		subpath
 	}
 	diskLimitMb
 	status
@@ -18473,6 +18608,14 @@ fragment Evidence on Evidence {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs
@@ -18584,6 +18727,7 @@ fragment Instance on Instance {
 		hostPath
 		path
 		readOnly
+		subpath
 	}
 	diskLimitMb
 	status
@@ -19014,6 +19158,14 @@ fragment Service on Service {
 }
 fragment RuntimeFields on Runtime {
 	stopGrace
+	mountFiles {
+		path
+		id
+		writable
+		uid
+		gid
+		mode
+	}
 	init
 	readOnly
 	tmpfs

@@ -472,6 +472,15 @@ type ComplexityRoot struct {
 		To    func(childComplexity int) int
 	}
 
+	FileMount struct {
+		GID      func(childComplexity int) int
+		ID       func(childComplexity int) int
+		Mode     func(childComplexity int) int
+		Path     func(childComplexity int) int
+		UID      func(childComplexity int) int
+		Writable func(childComplexity int) int
+	}
+
 	ForgetNodePayload struct {
 		Node     func(childComplexity int) int
 		Revision func(childComplexity int) int
@@ -1289,6 +1298,7 @@ type ComplexityRoot struct {
 		GroupAdd        func(childComplexity int) int
 		Hostname        func(childComplexity int) int
 		Init            func(childComplexity int) int
+		MountFiles      func(childComplexity int) int
 		NoNewPrivileges func(childComplexity int) int
 		PidsLimit       func(childComplexity int) int
 		ReadOnly        func(childComplexity int) int
@@ -1681,6 +1691,7 @@ type ComplexityRoot struct {
 		Name     func(childComplexity int) int
 		Path     func(childComplexity int) int
 		ReadOnly func(childComplexity int) int
+		Subpath  func(childComplexity int) int
 	}
 
 	VolumeRecord struct {
@@ -3678,6 +3689,43 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.FieldChange.To(childComplexity), true
+
+	case "FileMount.gid":
+		if e.ComplexityRoot.FileMount.GID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FileMount.GID(childComplexity), true
+	case "FileMount.id":
+		if e.ComplexityRoot.FileMount.ID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FileMount.ID(childComplexity), true
+	case "FileMount.mode":
+		if e.ComplexityRoot.FileMount.Mode == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FileMount.Mode(childComplexity), true
+	case "FileMount.path":
+		if e.ComplexityRoot.FileMount.Path == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FileMount.Path(childComplexity), true
+	case "FileMount.uid":
+		if e.ComplexityRoot.FileMount.UID == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FileMount.UID(childComplexity), true
+	case "FileMount.writable":
+		if e.ComplexityRoot.FileMount.Writable == nil {
+			break
+		}
+
+		return e.ComplexityRoot.FileMount.Writable(childComplexity), true
 
 	case "ForgetNodePayload.node":
 		if e.ComplexityRoot.ForgetNodePayload.Node == nil {
@@ -7633,6 +7681,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Runtime.Init(childComplexity), true
+	case "Runtime.mountFiles":
+		if e.ComplexityRoot.Runtime.MountFiles == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.MountFiles(childComplexity), true
 	case "Runtime.noNewPrivileges":
 		if e.ComplexityRoot.Runtime.NoNewPrivileges == nil {
 			break
@@ -9396,6 +9450,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.VolumeMount.ReadOnly(childComplexity), true
+	case "VolumeMount.subpath":
+		if e.ComplexityRoot.VolumeMount.Subpath == nil {
+			break
+		}
+
+		return e.ComplexityRoot.VolumeMount.Subpath(childComplexity), true
 
 	case "VolumeRecord.app":
 		if e.ComplexityRoot.VolumeRecord.App == nil {
@@ -9703,6 +9763,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("DeployServiceInput", ec.unmarshalInputDeployServiceInput),
 			graphql.NewInputUnmarshaler("DeregisterInput", ec.unmarshalInputDeregisterInput),
 			graphql.NewInputUnmarshaler("DrainNodeInput", ec.unmarshalInputDrainNodeInput),
+			graphql.NewInputUnmarshaler("FileMountInput", ec.unmarshalInputFileMountInput),
 			graphql.NewInputUnmarshaler("ForgetNodeInput", ec.unmarshalInputForgetNodeInput),
 			graphql.NewInputUnmarshaler("HealthFilter", ec.unmarshalInputHealthFilter),
 			graphql.NewInputUnmarshaler("HeartbeatInput", ec.unmarshalInputHeartbeatInput),
@@ -12069,6 +12130,8 @@ input RestartPolicyInput {
 type Runtime {
   "The time between the stop signal and the kill."
   stopGrace: Duration
+  "The files and directories from the server that are mounted."
+  mountFiles: [FileMount!]
   "Whether muster-init is process 1. If false, the program is. The default is true, except for images with s6-overlay."
   init: Boolean
   "Whether the root file system is read-only."
@@ -12109,6 +12172,8 @@ type Runtime {
 input RuntimeInput {
   "The time between the stop signal and the kill, up to 1h. The default is the agent's --stop-grace (10s)."
   stopGrace: Duration
+  "The files and directories from the server to mount into a new instance, at most 128."
+  mountFiles: [FileMountInput!]
   "Whether muster-init is process 1. If false, the program is. The default is true, except for images with s6-overlay."
   init: Boolean
   "Whether the root file system is read-only."
@@ -12143,6 +12208,43 @@ input RuntimeInput {
   dnsSearch: [String!]
   "Options of /etc/resolv.conf, in place of the node's."
   dnsOptions: [String!]
+}
+
+"A file or a directory that the server stores for a service or a release, and its place in the instance."
+type FileMount {
+  "The path in the instance."
+  path: String!
+  "Identifies content, modes and owners within the cluster. It is no checksum, and gives no access to the content."
+  id: String!
+  "Whether an instance can change its copy."
+  writable: Boolean!
+  "The owner of all entries; null for the uploaded ones."
+  uid: Int
+  "The group of all entries; null for the uploaded ones."
+  gid: Int
+  "The permissions of regular files, in octal; empty for the uploaded ones."
+  mode: String!
+}
+
+"A file or a directory to mount. Set either ` + "`" + `sha256` + "`" + ` or ` + "`" + `id` + "`" + `."
+input FileMountInput {
+  "The absolute path in the instance, as for a volume."
+  path: String!
+  """
+  The checksum of a tar file that was sent to ` + "`" + `PUT /mounted-files` + "`" + ` within the last hour. ` + "`" + `planApp` + "`" + ` needs no upload.
+  The checksum gives access to the content, and no query returns it.
+  """
+  sha256: String = ""
+  "The id of a mounted file in a release of the same app, to keep that file."
+  id: String = ""
+  "Whether an instance can change its copy. Changes last until the instance stops."
+  writable: Boolean = false
+  "Replaces the owner of all entries."
+  uid: Int
+  "Replaces the group of all entries."
+  gid: Int
+  "Replaces the permissions of regular files, in octal, such as ` + "`" + `0440` + "`" + `."
+  mode: String = ""
 }
 
 "An entry that a service has in the discovery feed while it is stable."
@@ -13647,6 +13749,8 @@ type VolumeMount {
   path: String!
   "Whether the mount is read-only."
   readOnly: Boolean!
+  "The directory or file in the volume that is mounted; empty for the whole volume."
+  subpath: String!
 }
 
 "A volume or a host directory to mount into an instance. Set either ` + "`" + `name` + "`" + ` or ` + "`" + `hostPath` + "`" + `."
@@ -13655,12 +13759,14 @@ input VolumeMountInput {
   name: String = ""
   "The absolute path of a host directory, which the agent of the node must allow."
   hostPath: String = ""
-  "The absolute path in the instance, outside ` + "`" + `/proc` + "`" + `, ` + "`" + `/sys` + "`" + `, ` + "`" + `/dev` + "`" + ` and ` + "`" + `/run` + "`" + `."
+  "The absolute path in the instance, outside ` + "`" + `/proc` + "`" + `, ` + "`" + `/sys` + "`" + ` and ` + "`" + `/dev` + "`" + `, and not ` + "`" + `/run` + "`" + ` itself."
   path: String!
   "Whether the mount is read-only."
   readOnly: Boolean = false
   "Acknowledges that the volume has other writers, or belongs to another app."
   shared: Boolean = false
+  "The directory or file in the volume to mount, relative to it. A missing directory is created; a link is refused."
+  subpath: String = ""
 }
 
 "A named directory on a node that persists after the instances that use it."
@@ -16484,6 +16590,24 @@ func (ec *executionContext) childFields_FieldChange(ctx context.Context, field g
 	return nil, fmt.Errorf("no field named %q was found under type FieldChange", field.Name)
 }
 
+func (ec *executionContext) childFields_FileMount(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "path":
+		return ec.fieldContext_FileMount_path(ctx, field)
+	case "id":
+		return ec.fieldContext_FileMount_id(ctx, field)
+	case "writable":
+		return ec.fieldContext_FileMount_writable(ctx, field)
+	case "uid":
+		return ec.fieldContext_FileMount_uid(ctx, field)
+	case "gid":
+		return ec.fieldContext_FileMount_gid(ctx, field)
+	case "mode":
+		return ec.fieldContext_FileMount_mode(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type FileMount", field.Name)
+}
+
 func (ec *executionContext) childFields_ForgetNodePayload(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "node":
@@ -17888,6 +18012,8 @@ func (ec *executionContext) childFields_Runtime(ctx context.Context, field graph
 	switch field.Name {
 	case "stopGrace":
 		return ec.fieldContext_Runtime_stopGrace(ctx, field)
+	case "mountFiles":
+		return ec.fieldContext_Runtime_mountFiles(ctx, field)
 	case "init":
 		return ec.fieldContext_Runtime_init(ctx, field)
 	case "readOnly":
@@ -18662,6 +18788,8 @@ func (ec *executionContext) childFields_VolumeMount(ctx context.Context, field g
 		return ec.fieldContext_VolumeMount_path(ctx, field)
 	case "readOnly":
 		return ec.fieldContext_VolumeMount_readOnly(ctx, field)
+	case "subpath":
+		return ec.fieldContext_VolumeMount_subpath(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type VolumeMount", field.Name)
 }
@@ -28467,6 +28595,150 @@ func (ec *executionContext) _FieldChange_to(ctx context.Context, field graphql.C
 
 func (ec *executionContext) fieldContext_FieldChange_to(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FieldChange", field, false, false, "String")
+}
+
+func (ec *executionContext) _FileMount_path(ctx context.Context, field graphql.CollectedField, obj *model.FileMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FileMount_path(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Path, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_FileMount_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
+}
+
+func (ec *executionContext) _FileMount_id(ctx context.Context, field graphql.CollectedField, obj *model.FileMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FileMount_id(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.ID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_FileMount_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
+}
+
+func (ec *executionContext) _FileMount_writable(ctx context.Context, field graphql.CollectedField, obj *model.FileMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FileMount_writable(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Writable, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_FileMount_writable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("FileMount", field, false, false, "Boolean")
+}
+
+func (ec *executionContext) _FileMount_uid(ctx context.Context, field graphql.CollectedField, obj *model.FileMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FileMount_uid(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.UID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
+			return ec.marshalOInt2ᚖint(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_FileMount_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("FileMount", field, false, false, "Int")
+}
+
+func (ec *executionContext) _FileMount_gid(ctx context.Context, field graphql.CollectedField, obj *model.FileMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FileMount_gid(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.GID, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v *int) graphql.Marshaler {
+			return ec.marshalOInt2ᚖint(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_FileMount_gid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("FileMount", field, false, false, "Int")
+}
+
+func (ec *executionContext) _FileMount_mode(ctx context.Context, field graphql.CollectedField, obj *model.FileMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_FileMount_mode(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Mode, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_FileMount_mode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
 }
 
 func (ec *executionContext) _ForgetNodePayload_node(ctx context.Context, field graphql.CollectedField, obj *ForgetNodePayload) (ret graphql.Marshaler) {
@@ -46619,6 +46891,39 @@ func (ec *executionContext) fieldContext_Runtime_stopGrace(_ context.Context, fi
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Duration")
 }
 
+func (ec *executionContext) _Runtime_mountFiles(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_mountFiles(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.MountFiles, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.FileMount) graphql.Marshaler {
+			return ec.marshalOFileMount2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFileMountᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+
+func (ec *executionContext) fieldContext_Runtime_mountFiles(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Runtime",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_FileMount(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
 func (ec *executionContext) _Runtime_init(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -54392,6 +54697,30 @@ func (ec *executionContext) fieldContext_VolumeMount_readOnly(_ context.Context,
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "Boolean")
 }
 
+func (ec *executionContext) _VolumeMount_subpath(ctx context.Context, field graphql.CollectedField, obj *model.VolumeMount) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_VolumeMount_subpath(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Subpath, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+
+func (ec *executionContext) fieldContext_VolumeMount_subpath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
+}
+
 func (ec *executionContext) _VolumeRecord_name(ctx context.Context, field graphql.CollectedField, obj *model.VolumeRecord) (ret graphql.Marshaler) {
 	return graphql.ResolveField(
 		ctx,
@@ -58467,6 +58796,103 @@ func UnmarshalDrainNodeInput(ctx context.Context, raw any) (model.DrainNodeInput
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputFileMountInput(ctx context.Context, obj any) (model.FileMount, error) {
+	var it model.FileMount
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["sha256"]; !present {
+		asMap["sha256"] = ""
+	}
+	if _, present := asMap["id"]; !present {
+		asMap["id"] = ""
+	}
+	if _, present := asMap["writable"]; !present {
+		asMap["writable"] = false
+	}
+	if _, present := asMap["mode"]; !present {
+		asMap["mode"] = ""
+	}
+
+	fieldsInOrder := [...]string{"path", "sha256", "id", "writable", "uid", "gid", "mode"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "path":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("path"))
+			data, err := ec.unmarshalNString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Path = data
+		case "sha256":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("sha256"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.SHA256 = data
+		case "id":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("id"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.ID = data
+		case "writable":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("writable"))
+			data, err := ec.unmarshalOBoolean2bool(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Writable = data
+		case "uid":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("uid"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.UID = data
+		case "gid":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("gid"))
+			data, err := ec.unmarshalOInt2ᚖint(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.GID = data
+		case "mode":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("mode"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Mode = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalFileMountInput unmarshals raw into the FileMountInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalFileMountInput(ctx context.Context, raw any) (model.FileMount, error) {
+	var out model.FileMount
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "FileMountInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputForgetNodeInput(ctx context.Context, obj any) (ForgetNodeInput, error) {
 	var it ForgetNodeInput
 	if obj == nil {
@@ -61745,7 +62171,7 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"stopGrace", "init", "readOnly", "tmpfs", "shmSizeMb", "devices", "capDrop", "noNewPrivileges", "groupAdd", "pidsLimit", "ulimits", "sysctls", "tty", "hostname", "extraHosts", "dns", "dnsSearch", "dnsOptions"}
+	fieldsInOrder := [...]string{"stopGrace", "mountFiles", "init", "readOnly", "tmpfs", "shmSizeMb", "devices", "capDrop", "noNewPrivileges", "groupAdd", "pidsLimit", "ulimits", "sysctls", "tty", "hostname", "extraHosts", "dns", "dnsSearch", "dnsOptions"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -61759,6 +62185,13 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 				return it, err
 			}
 			it.StopGrace = data
+		case "mountFiles":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("mountFiles"))
+			data, err := ec.unmarshalOFileMountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFileMountᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.MountFiles = data
 		case "init":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("init"))
 			data, err := ec.unmarshalOBoolean2ᚖbool(ctx, v)
@@ -63040,8 +63473,11 @@ func (ec *executionContext) unmarshalInputVolumeMountInput(ctx context.Context, 
 	if _, present := asMap["shared"]; !present {
 		asMap["shared"] = false
 	}
+	if _, present := asMap["subpath"]; !present {
+		asMap["subpath"] = ""
+	}
 
-	fieldsInOrder := [...]string{"name", "hostPath", "path", "readOnly", "shared"}
+	fieldsInOrder := [...]string{"name", "hostPath", "path", "readOnly", "shared", "subpath"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -63083,6 +63519,13 @@ func (ec *executionContext) unmarshalInputVolumeMountInput(ctx context.Context, 
 				return it, err
 			}
 			it.Shared = data
+		case "subpath":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("subpath"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Subpath = data
 		}
 	}
 	return it, nil
@@ -65959,6 +66402,64 @@ func (ec *executionContext) _FieldChange(ctx context.Context, sel ast.SelectionS
 			}
 		case "to":
 			out.Values[i] = ec._FieldChange_to(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
+var fileMountImplementors = []string{"FileMount"}
+
+func (ec *executionContext) _FileMount(ctx context.Context, sel ast.SelectionSet, obj *model.FileMount) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, fileMountImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("FileMount")
+		case "path":
+			out.Values[i] = ec._FileMount_path(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "id":
+			out.Values[i] = ec._FileMount_id(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "writable":
+			out.Values[i] = ec._FileMount_writable(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "uid":
+			out.Values[i] = ec._FileMount_uid(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "gid":
+			out.Values[i] = ec._FileMount_gid(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "mode":
+			out.Values[i] = ec._FileMount_mode(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
@@ -71336,6 +71837,11 @@ func (ec *executionContext) _Runtime(ctx context.Context, sel ast.SelectionSet, 
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "mountFiles":
+			out.Values[i] = ec._Runtime_mountFiles(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		case "init":
 			out.Values[i] = ec._Runtime_init(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
@@ -73873,6 +74379,11 @@ func (ec *executionContext) _VolumeMount(ctx context.Context, sel ast.SelectionS
 			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
+		case "subpath":
+			out.Values[i] = ec._VolumeMount_subpath(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -75345,6 +75856,15 @@ func (ec *executionContext) marshalNFieldChange2ᚖgithubᚗcomᚋmusterᚑcloud
 		return graphql.Null
 	}
 	return ec._FieldChange(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalNFileMount2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFileMount(ctx context.Context, sel ast.SelectionSet, v model.FileMount) graphql.Marshaler {
+	return ec._FileMount(ctx, sel, &v)
+}
+
+func (ec *executionContext) unmarshalNFileMountInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFileMount(ctx context.Context, v any) (model.FileMount, error) {
+	res, err := ec.unmarshalInputFileMountInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
 }
 
 func (ec *executionContext) unmarshalNFloat2float64(ctx context.Context, v any) (float64, error) {
@@ -77968,6 +78488,42 @@ func (ec *executionContext) marshalOExecRequest2ᚖgithubᚗcomᚋmusterᚑcloud
 		return graphql.Null
 	}
 	return ec._ExecRequest(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOFileMount2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFileMountᚄ(ctx context.Context, sel ast.SelectionSet, v []model.FileMount) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNFileMount2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFileMount(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalOFileMountInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFileMountᚄ(ctx context.Context, v any) ([]model.FileMount, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.FileMount, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNFileMountInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐFileMount(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
 }
 
 func (ec *executionContext) marshalOForgetNodePayload2ᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋgraphᚋgeneratedᚐForgetNodePayload(ctx context.Context, sel ast.SelectionSet, v *ForgetNodePayload) graphql.Marshaler {

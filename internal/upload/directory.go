@@ -93,13 +93,17 @@ func (d *Directory) add(name string, info fs.FileInfo) (err error) {
 	if sensitive(info.Name()) {
 		d.Sensitive = append(d.Sensitive, name)
 	}
-	var encoded strings.Builder // long names need additional blocks
-	if err := tar.NewWriter(&encoded).WriteHeader(h); err != nil {
-		return err
-	}
+	size, err := entrySize(h)
 	d.entries = append(d.entries, h)
-	d.Size += int64(encoded.Len()) + (h.Size+block-1)/block*block
-	return nil
+	d.Size += size
+	return err
+}
+
+// entrySize returns the bytes that an entry takes in a tar file.
+func entrySize(h *tar.Header) (int64, error) {
+	var encoded strings.Builder // long names need additional blocks
+	err := tar.NewWriter(&encoded).WriteHeader(h)
+	return int64(encoded.Len()) + (h.Size+block-1)/block*block, err
 }
 
 func (d *Directory) describeFile(h *tar.Header, info fs.FileInfo) {

@@ -4,4 +4,7 @@
 // Directories with the same names, contents, links and executable bits give the same bytes. A stored upload is complete
 // and durable. The package does NOT unpack uploads, which a node does inside the instance, and does NOT know which
 // uploads are in use.
+//
+// A mount is the content of one --mount-file. It keeps modes and owners, and is stored under an id instead of its
+// checksum; see MountKey.
 package upload

@@ -80,27 +80,39 @@ func (s *Store) Put(from io.Reader, announced int64, verify func() error) (check
 	if err := checkFormat(source); err != nil {
 		return "", 0, s.explain(err)
 	}
+	err = s.createFile(func(f *os.File) (name string, err error) {
+		sum := sha256.New()
+		size, err = io.Copy(io.MultiWriter(&admission{store: s}, f, sum), source)
+		if err == nil && verify != nil {
+			err = verify()
+		}
+		checksum = hex.EncodeToString(sum.Sum(nil))
+		return checksum, err
+	})
+	if err != nil {
+		return "", 0, err
+	}
+	return checksum, size, nil
+}
+
+// createFile stores a file under the name that write returns. After an error, nothing remains.
+func (s *Store) createFile(write func(*os.File) (name string, err error)) error {
 	f, err := os.CreateTemp(s.o.Dir, partial)
 	if err != nil {
-		return "", 0, s.explain(err)
+		return s.explain(err)
 	}
 	defer func() {
 		_ = f.Close()
 		_ = os.Remove(f.Name()) // no effect after the rename
 	}()
-	sum := sha256.New()
-	size, err = io.Copy(io.MultiWriter(&admission{store: s}, f, sum), source)
-	if err == nil && verify != nil {
-		err = verify()
-	}
-	checksum = hex.EncodeToString(sum.Sum(nil))
+	name, err := write(f)
 	if err == nil {
-		err = s.commit(f, checksum)
+		err = s.commit(f, name)
 	}
 	if err != nil {
-		return "", 0, s.explain(err)
+		return s.explain(err)
 	}
-	return checksum, size, nil
+	return nil
 }
 
 // checkFormat refuses a file that no node could install, by its first bytes.
@@ -229,8 +241,10 @@ func Missing(checksum string) error {
 	return model.Errorf(model.NotFound, "the server has no upload %.64q: upload the files again", checksum)
 }
 
-// Retain protects an upload from Sweep for at least Grace. NOT_FOUND: it is not stored.
-func (s *Store) Retain(checksum string) error {
+// Retain protects an upload from Sweep for at least Grace. NOT_FOUND: it is not stored, or is a mount.
+func (s *Store) Retain(checksum string) error { return s.retain(checksum, false) }
+
+func (s *Store) retain(checksum string, mount bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.unused, checksum)
@@ -238,7 +252,11 @@ func (s *Store) Retain(checksum string) error {
 	if err != nil {
 		return err
 	}
-	return f.Close()
+	defer f.Close()
+	if IsMount(f) != mount {
+		return Missing(checksum)
+	}
+	return nil
 }
 
 // Sweep deletes the uploads that every call has found unused for Grace, and returns their checksums.

@@ -99,6 +99,7 @@ func everyWrite(t *testing.T, s *store.Store, text string, r *rand.Rand) {
 	err := errors.Join(compacted,
 		s.SaveLastSeen(ctx, map[model.NodeUID]time.Time{node.UID: at}),
 		s.SaveLastUsed(ctx, map[model.KeyID]time.Time{model.KeyID(text): at}),
+		func() error { _, err := s.EnsureSecret(ctx, text, text); return err }(),
 		s.SaveAuthority(ctx, []byte(text)), s.SaveVolumeBackupKey(ctx, text), s.SaveFeedLayout(ctx, text),
 		s.SaveBackup(ctx, &model.Backup{At: at, Target: text}),
 		s.SaveRegistryLogin(ctx, model.RegistryLogin{Host: text}), s.DeleteRegistryLogin(ctx, "text0"),

@@ -41,6 +41,7 @@ const appDeployExamples = `  muster deploy web --image acme/web:1.4 --replicas 3
   muster deploy web --image acme/web:1.5 --before-deploy './manage migrate' --wait
   muster deploy web --env MODE=live --remove-env DEBUG --plan
   muster deploy shop/api --upload ./build -p 80:8080 -p 443:8443 -- ./api
+  muster deploy proxy --image nginx --mount-file ./nginx.conf:/etc/nginx/nginx.conf
   muster deploy -f app.yaml --wait`
 
 // DeployCommand returns `muster deploy`.
@@ -72,6 +73,10 @@ func DeployCommand(cli *kit.CLI) *cobra.Command {
 
 // deployApp prints the plan of a deployment, or carries it out.
 func deployApp(ctx context.Context, cli *kit.CLI, api *client.Client, d *appFlags, in model.DeployAppInput) error {
+	mounts, err := spec.ReadLocalMounts(cli, &d.origin, d.service.File, in.Runtime.MountFiles)
+	if err != nil {
+		return err
+	}
 	if err := completeApp(ctx, cli, api, d, &in); err != nil {
 		return err
 	}
@@ -88,6 +93,9 @@ func deployApp(ctx context.Context, cli *kit.CLI, api *client.Client, d *appFlag
 	}
 	// With a key of the user's, the plan may refuse what has been deployed under that key already.
 	if err != nil && (d.plan || d.service.RequestID == "") {
+		return err
+	}
+	if err := mounts.Upload(ctx, cli, api); err != nil {
 		return err
 	}
 	deployed, err := api.DeployApp(ctx, in)
@@ -133,9 +141,11 @@ func completeApp(ctx context.Context, cli *kit.CLI, api *client.Client, d *appFl
 	if in.Command == nil && current != nil {
 		files.Command = current.Spec.Command
 	}
-	err := spec.UploadFiles(ctx, cli, api, d.service.Upload, &files)
 	in.DeployURL = &files.DeployURL
-	return err
+	if d.plan {
+		return spec.PlanUpload(cli, d.service.Upload, &files)
+	}
+	return spec.UploadFiles(ctx, cli, api, d.service.Upload, &files)
 }
 
 // targetRelease returns the release from which a deployment starts, or nil for a new app.

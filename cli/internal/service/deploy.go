@@ -61,8 +61,15 @@ func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			mounts, err := spec.ReadLocalMounts(cli, &d.Origin, d.File, input.Runtime.MountFiles)
+			if err != nil {
+				return err
+			}
 			api, err := cli.Connect()
 			if err != nil {
+				return err
+			}
+			if err := mounts.Upload(c.Context(), cli, api); err != nil {
 				return err
 			}
 			if d.Upload != "" {

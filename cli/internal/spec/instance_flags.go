@@ -36,7 +36,8 @@ func (n *InstanceFlags) Declare(f *pflag.FlagSet) {
 	f.Var(flagvalue.Amount{To: &n.Disk, Kind: "size", Parse: flagvalue.ParseMiB}, "disk",
 		"disk limit of the new instance, a `SIZE` such as 10G, or MiB without a unit; 0: no limit")
 	f.StringArrayVar(&n.Volumes, "volume", nil,
-		"volume to mount, as `NAME:/PATH` or /HOST/PATH:/PATH; append :ro for read-only; may be repeated")
+		"volume to mount, as `NAME:/PATH` or /HOST/PATH:/PATH; append :ro for read-only, :subpath=DIR for a part "+
+			"of it; may be repeated")
 	f.StringToStringVar(&n.Labels, "label", nil, "label `KEY=VALUE` of the new instance; may be repeated")
 	f.StringToStringVar(&n.Selector, "selector", nil, "label `KEY=VALUE` that the node must have; may be repeated")
 	f.StringVar(&n.Node, "node", "", "`NODE` to launch the instance on, by id or uid")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/muster-cloud/muster/internal/units"
+	"github.com/muster-cloud/muster/model"
 )
 
 // runtimeSettings has a row for each field of model.Runtime. The row gives `deploy` and `service deploy` the flag, the
@@ -23,6 +24,14 @@ func lifeSettings() []runtimeSetting {
 			usage:   "time between the stop signal and the kill, up to 1h; the default is the agent's --stop-grace",
 			example: "30s",
 			syntax:  syntaxOf("duration", units.Duration, time.Duration.String),
+		},
+		{
+			field: "mountFiles",
+			flag:  "mount-file",
+			usage: "local file or directory to mount, as `SOURCE:/PATH`, optionally with :rw,uid=N,gid=N,mode=0440; " +
+				"may be repeated",
+			example: "./nginx.conf:/etc/nginx/nginx.conf",
+			syntax:  syntaxOf("stringArray", parseFileMount, model.FileMount.String),
 		},
 		{
 			field:   "init",

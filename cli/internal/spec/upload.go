@@ -37,12 +37,8 @@ func UploadFiles(
 		return exit.UsageError("cannot upload %s: %w", output.Quote(from), err)
 	}
 	defer source.close()
-	name := filepath.Base(from)
-	if source.size < 0 || model.CheckName("name", name) != nil {
-		name = in.Name
-	}
 	line := output.StartProgress(ctx, cli.Std.Err, "uploading "+output.OneLine(from))
-	stored, err := api.Upload(ctx, name, source.body, source.size)
+	stored, err := api.Upload(ctx, source.name(from, in.Name), source.body, source.size)
 	line.Stop()
 	if err != nil {
 		return err
@@ -51,11 +47,31 @@ func UploadFiles(
 	return nil
 }
 
+// PlanUpload sets the DeployURL that UploadFiles would set, and sends nothing.
+func PlanUpload(cli *kit.CLI, from string, in *model.DeployServiceInput) error {
+	source, err := openUpload(cli, from, len(in.Command) > 0)
+	if err != nil {
+		return exit.UsageError("cannot upload %s: %w", output.Quote(from), err)
+	}
+	defer source.close()
+	checksum, err := upload.Checksum(source.body)
+	in.DeployURL = model.UploadURL(checksum, source.name(from, in.Name))
+	return err
+}
+
 // uploadSource is the content of an upload.
 type uploadSource struct {
 	body  io.Reader
 	size  int64 // in bytes; negative: unknown
 	close func()
+}
+
+// name returns the name that a single executable gets.
+func (s uploadSource) name(from, service string) string {
+	if name := filepath.Base(from); s.size >= 0 && model.CheckName("name", name) == nil {
+		return name
+	}
+	return service
 }
 
 func openUpload(cli *kit.CLI, from string, hasCommand bool) (uploadSource, error) {
@@ -95,15 +111,20 @@ func packUpload(cli *kit.CLI, path string) (uploadSource, error) {
 	if len(dir.Skipped) > 0 {
 		cli.Notify("skipped devices, pipes and sockets: %s", output.FormatPaths(dir.Skipped))
 	}
+	return streamTar(path, dir.Size, dir.Pack), nil
+}
+
+// streamTar returns what pack writes for a path.
+func streamTar(path string, size int64, pack func(io.Writer) error) uploadSource {
 	read, write := io.Pipe()
 	var packing sync.WaitGroup
 	packing.Go(func() {
 		buffered := bufio.NewWriterSize(write, 256<<10)
-		if err := dir.Pack(buffered); err != nil {
+		if err := pack(buffered); err != nil {
 			_ = write.CloseWithError(exit.UsageError("cannot upload %s: %w", output.Quote(path), err))
 			return
 		}
 		_ = write.CloseWithError(buffered.Flush())
 	})
-	return uploadSource{read, dir.Size, func() { _ = read.Close(); packing.Wait() }}, nil
+	return uploadSource{read, size, func() { _ = read.Close(); packing.Wait() }}
 }

@@ -2,7 +2,6 @@ package spec
 
 import (
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/muster-cloud/muster/cli/internal/exit"
@@ -10,22 +9,18 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// ParseMounts parses NAME:/path and /host/path:/path, optionally followed by :ro, :rw, :shared or :ro,shared.
+// ParseMounts parses NAME:/path and /host/path:/path, optionally followed by a colon and a list of the options ro, rw,
+// shared and subpath=PATH.
 func ParseMounts(list []string) ([]model.VolumeMount, error) {
 	var mounts []model.VolumeMount
 	for _, entry := range list {
 		source, rest, _ := strings.Cut(entry, ":")
-		inside, mode, hasMode := strings.Cut(rest, ":")
-		options := strings.Split(strings.ToLower(mode), ",")
-		shared := slices.Contains(options, "shared")
-		options = slices.DeleteFunc(options, func(option string) bool { return option == "shared" })
-		mode = strings.Join(options, ",")
-		if source == "" || inside == "" || hasMode && len(options) > 0 && mode != "ro" && mode != "rw" {
-			return nil, exit.UsageError(
-				"--volume %s is not NAME:/PATH or /HOST/PATH:/PATH, optionally followed by :ro or :shared",
-				output.Quote(entry))
+		inside, options, hasOptions := strings.Cut(rest, ":")
+		m := model.VolumeMount{Path: inside}
+		if source == "" || inside == "" || hasOptions && !applyMountOptions(&m, options) {
+			return nil, exit.UsageError("--volume %s is not NAME:/PATH or /HOST/PATH:/PATH, optionally followed by "+
+				":ro or :shared or :subpath=DIR; separate several by commas", output.Quote(entry))
 		}
-		m := model.VolumeMount{Path: inside, ReadOnly: mode == "ro", Shared: shared}
 		if path.IsAbs(source) {
 			m.HostPath = source
 		} else {
@@ -34,4 +29,26 @@ func ParseMounts(list []string) ([]model.VolumeMount, error) {
 		mounts = append(mounts, m)
 	}
 	return mounts, nil
+}
+
+// applyMountOptions reports whether the options are valid.
+func applyMountOptions(m *model.VolumeMount, options string) bool {
+	hasMode := false
+	for option := range strings.SplitSeq(options, ",") {
+		key, value, hasValue := strings.Cut(option, "=")
+		switch key = strings.ToLower(key); {
+		case (key == "ro" || key == "rw") && !hasValue && !hasMode:
+			m.ReadOnly = key == "ro"
+			hasMode = true
+		case key == "shared" && !hasValue:
+			m.Shared = true
+		// With a colon, subpath=logs:ro would be a writable mount of another directory.
+		case (key == "subpath" || key == "volume-subpath") && value != "" && m.Subpath == "" &&
+			!strings.Contains(value, ":"):
+			m.Subpath = path.Clean(value)
+		default:
+			return false
+		}
+	}
+	return true
 }

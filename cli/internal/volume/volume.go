@@ -172,18 +172,7 @@ func completeVolumes(
 }
 
 // FormatMount formats a mount in the syntax of --volume.
-func FormatMount(m model.VolumeMount) string {
-	text := m.Name + m.HostPath + ":" + m.Path
-	switch {
-	case m.ReadOnly && m.Shared:
-		text += ":ro,shared"
-	case m.ReadOnly:
-		text += ":ro"
-	case m.Shared:
-		text += ":shared"
-	}
-	return text
-}
+func FormatMount(m model.VolumeMount) string { return m.FlagValue() }
 
 // FormatMounts formats mounts in the syntax of --volume, separated by commas.
 func FormatMounts(mounts []model.VolumeMount) string {

@@ -25,6 +25,7 @@ func TestJourney(t *testing.T) {
 		return
 	}
 	j.step("more ports", j.addPorts)
+	j.step("mount a file", j.mountVersionFile)
 	j.outage("reboot", func() { j.reboot(j.first, true) })
 	j.outage("power failure", func() { j.reboot(j.second, false) })
 	j.step("drain", j.drainFirstHost)

@@ -180,6 +180,8 @@ func valueText(v reflect.Value) string {
 		return value.String()
 	case model.PortMapping:
 		return value.String()
+	case model.FileMount:
+		return value.String()
 	case model.Map:
 		return mapText(value)
 	case []string:

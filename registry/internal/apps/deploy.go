@@ -37,7 +37,14 @@ func (r *Registry) DeployApp(ctx context.Context, in model.DeployAppInput) (*Dep
 			return nil, err
 		}
 	}
+	noFile := r.identifyMountedFiles(ctx, &in)
+	if noFile == nil {
+		noFile = r.catalog.RetainMountedFiles(in.Runtime.MountFiles)
+	}
 	return r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
+		if noFile != nil { // only here, because a repeated requestId needs no file
+			return nil, noFile
+		}
 		return r.deployApp(v, w, &in, model.PrincipalOf(ctx).Actor().Name)
 	})
 }
@@ -47,6 +54,13 @@ func (r *Registry) checkDeployment(ctx context.Context, in *model.DeployAppInput
 		return err
 	}
 	return r.fleet.CheckTTLs(in.RegisterWhenStable)
+}
+
+// identifyMountedFiles replaces the checksums of an input's mounted files by ids.
+func (r *Registry) identifyMountedFiles(ctx context.Context, in *model.DeployAppInput) (err error) {
+	app := r.View().AppAt(model.AppPath(in.Project, in.Name))
+	in.Runtime.MountFiles, err = r.catalog.IdentifyMountedFiles(ctx, app, in.Runtime.MountFiles)
+	return err
 }
 
 // provideFiles pulls the image that a deployment names if the cluster lacks it, and retains its upload.

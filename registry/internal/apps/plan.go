@@ -15,6 +15,9 @@ func (r *Registry) PlanApp(ctx context.Context, in model.DeployAppInput) (*model
 	if err := r.checkDeployment(ctx, &in); err != nil {
 		return nil, err
 	}
+	if err := r.identifyMountedFiles(ctx, &in); err != nil {
+		return nil, err
+	}
 	files := in
 	files.DeployURL = nil
 	if err := r.provideFiles(ctx, &files); err != nil {

@@ -25,7 +25,8 @@ func (r *Registry) RollbackApp(ctx context.Context, in model.RollbackAppInput) (
 	var noUpload error
 	if a := r.App(state.ScopeOf(ctx), in.ID); a != nil {
 		if release := r.View().Release(a.ID, rollbackTarget(a, in.Release)); release != nil {
-			noUpload = r.catalog.RetainUpload(release.Spec.DeployURL)
+			noUpload = cmp.Or(r.catalog.RetainUpload(release.Spec.DeployURL),
+				r.catalog.RetainMountedFiles(release.Spec.Runtime.MountFiles))
 		}
 	}
 	input := []any{rollbackTag, in}

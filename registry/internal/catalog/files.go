@@ -11,10 +11,13 @@ import (
 	"github.com/muster-cloud/muster/registry/internal/state"
 )
 
-// FilesInUse returns the digests of the images and the checksums of the uploads that the servers must keep.
+// FilesInUse returns the digests of the images and the checksums of the uploads that the servers must keep. The
+// checksums include the ids of mounted files.
 func (r *Registry) FilesInUse() (digests, checksums []string) {
 	v := r.View()
-	return slices.Sorted(maps.Keys(DigestsInUse(v))), slices.Sorted(maps.Keys(maps.Collect(uploadUsers(v))))
+	uploads := describeMountedFiles(v, allReleases(v))
+	maps.Insert(uploads, uploadUsers(v))
+	return slices.Sorted(maps.Keys(DigestsInUse(v))), slices.Sorted(maps.Keys(uploads))
 }
 
 // uploadUsers yields the checksum of each upload in use, with the name of a user: services first, then apps.
@@ -39,7 +42,7 @@ func releaseName(r *model.Release) string {
 
 // fileDescriptions describes the images and uploads in use, by digest or checksum.
 func fileDescriptions(v View) map[string]string {
-	texts := map[string]string{}
+	texts := describeMountedFiles(v, core.PinnedReleases(v))
 	for checksum, user := range uploadUsers(v) {
 		texts[checksum] = "the upload of " + user
 	}

@@ -117,8 +117,8 @@ func noImage(v View, name string) string {
 }
 
 // ApplyImage gives a new instance what its image determines. An OCI image is pinned at once, because the settings of
-// the instance and of its service follow from it.
-func (r *Registry) ApplyImage(v View, i *model.Instance, in *model.LaunchInstanceInput) error {
+// the instance and of its service follow from it. service may be nil.
+func (r *Registry) ApplyImage(v View, i *model.Instance, in *model.LaunchInstanceInput, service *model.Service) error {
 	image := r.FindImage(v, in.Image)
 	if err := CheckEnvNames(i.EnvNames, image); err != nil {
 		return err
@@ -136,7 +136,11 @@ func (r *Registry) ApplyImage(v View, i *model.Instance, in *model.LaunchInstanc
 	config := &image.OCI.Config
 	i.BaseImage, i.ImageDigest, i.ImageArchitectures = image.Name, image.Digest, image.OCI.Architectures
 	i.Labels = config.WithLabels(i.Labels)
-	return addImageVolumes(v, i, i.Name, config.Unmounted(in.Volumes))
+	mounts := in.Volumes
+	if service != nil {
+		mounts = slices.Concat(mounts, service.Runtime.FileMountPoints())
+	}
+	return addImageVolumes(v, i, i.Name, config.Unmounted(mounts))
 }
 
 // CheckEnvNames refuses variables with a dot, except for the programs of an OCI image. image may be nil.

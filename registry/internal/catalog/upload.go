@@ -16,8 +16,8 @@ func (r *Registry) RetainUpload(deployURL string) error {
 	return nil
 }
 
-// UsesUpload reports whether a service or an app in the caller's scope needs an upload. For the key of a node, only
-// the services on that node count.
+// UsesUpload reports whether a service or an app in the caller's scope needs an upload or a mounted file. For the key
+// of a node, only the services on that node count.
 func (r *Registry) UsesUpload(ctx context.Context, checksum string) bool {
 	v, node := r.ViewFor(ctx), model.PrincipalOf(ctx).NodeUID
 	for s := range v.ServicesUsing(checksum) {
@@ -27,6 +27,11 @@ func (r *Registry) UsesUpload(ctx context.Context, checksum string) bool {
 	}
 	for release := range core.PinnedReleases(v) {
 		if node == "" && model.UploadChecksum(release.Spec.DeployURL) == checksum {
+			return true
+		}
+	}
+	for release := range allReleases(v) {
+		if node == "" && mountsFile(release, checksum) {
 			return true
 		}
 	}

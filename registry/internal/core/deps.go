@@ -22,6 +22,7 @@ type Deps struct {
 	Feed         Feed         // nil: entries of the discovery feed are stored but not published
 	Backups      Backups      // nil: no backups
 	Uploads      Uploads      // nil: the uploads that services name are not checked
+	MountedFiles MountedFiles // nil: mounted files are taken as they are named
 	ImageSource  ImageSource  // nil: no image is pulled
 	Servers      Servers      // nil: none are listed
 	Files        Files        // nil: lost files are not reported
@@ -148,6 +149,14 @@ type Certificates interface {
 	Authorities() []*model.CertificateAuthority
 	// Rotate replaces the issuing authority. CONFLICT: a pin is given and the authority has another one.
 	Rotate(pin string) error
+}
+
+// MountedFiles stores the content of model.FileMount.
+type MountedFiles interface {
+	// ID returns the id for a checksum, whether or not the file is stored.
+	ID(ctx context.Context, checksum string) (string, error)
+	// Retain protects a file from garbage collection while its user is created. NOT_FOUND: it is not stored.
+	Retain(id string) error
 }
 
 // Uploads stores the files that were uploaded for services.

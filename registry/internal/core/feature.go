@@ -16,8 +16,8 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 	if len(i.AddedCapabilities) > 0 {
 		features = append(features, model.FeatureOCIImages)
 	}
-	if len(i.Volumes) > 16 {
-		features = append(features, model.FeatureManyMounts)
+	if model.NeedsExtendedMounts(i.Volumes) {
+		features = append(features, model.FeatureExtendedMounts)
 	}
 	if i.Lease > 0 {
 		features = append(features, model.FeatureLeases)

@@ -99,6 +99,9 @@ func (w answer) adviseOnLostFiles(reason string) {
 	if strings.Contains(reason, "the upload ") {
 		w.advise(model.Remedy{Title: "Upload the files", Text: "deploy the same files again with --upload"})
 	}
+	if strings.Contains(reason, "the mounted file ") {
+		w.advise(model.Remedy{Title: "Upload the mounted files", Text: "deploy the same files again with --mount-file"})
+	}
 	w.advise(model.Remedy{
 		Title:   "List the servers",
 		Text:    "if a server is away, start it, because it may have a copy: %s",

@@ -137,7 +137,7 @@ func (r *Registry) launch(v View, in *model.LaunchInstanceInput, service *model.
 		}
 		i.PinnedNode = n.UID
 	}
-	if err := r.catalog.ApplyImage(v, i, in); err != nil {
+	if err := r.catalog.ApplyImage(v, i, in, service); err != nil {
 		return nil, err
 	}
 	verdict := r.PlaceInstance(v, i, service)

@@ -32,8 +32,12 @@ func (r *Registry) DeployService(ctx context.Context, in model.DeployServiceInpu
 			return nil, 0, err
 		}
 	}
-	noUpload := r.catalog.RetainUpload(in.DeployURL)
-	return r.createService(ctx, in.RequestID, in, func(v View, w *Writes) (*model.Service, error) {
+	requested := in
+	if in.Runtime.MountFiles, err = r.catalog.IdentifyMountedFiles(ctx, nil, in.Runtime.MountFiles); err != nil {
+		return nil, 0, err
+	}
+	noUpload := cmp.Or(r.catalog.RetainUpload(in.DeployURL), r.catalog.RetainMountedFiles(in.Runtime.MountFiles))
+	return r.createService(ctx, in.RequestID, requested, func(v View, w *Writes) (*model.Service, error) {
 		if noUpload != nil { // only here, because a repeated requestId needs no upload
 			return nil, noUpload
 		}

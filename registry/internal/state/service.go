@@ -32,7 +32,7 @@ func services() kind[model.ServiceID, model.Service] {
 			return []*memdb.IndexSchema{
 				index(byInstance, func(s *model.Service) model.InstanceID { return s.InstanceID }, InstanceNumber),
 				index(byName, serviceName, text),
-				index(byUpload, uploadOf, optional),
+				{Name: byUpload, AllowMissing: true, Indexer: uploadIndex{}},
 				index(byApp, appOf, optional),
 			}
 		},

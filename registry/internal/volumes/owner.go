@@ -19,14 +19,19 @@ type appMount struct {
 
 // appMountsOf returns a mount for each app that uses a volume, oldest app first, except for one app. An app uses the
 // volumes of its target and of its current release, also while it is stopped.
-func appMountsOf(v View, name string, except model.AppID) (found []appMount) {
+func appMountsOf(v View, name string, except model.AppID) []appMount {
+	return appMountsOverlapping(v, model.VolumeMount{Name: name}, except)
+}
+
+// appMountsOverlapping is appMountsOf for the part of a volume that a mount shows.
+func appMountsOverlapping(v View, part model.VolumeMount, except model.AppID) (found []appMount) {
 	for a := range v.Apps() {
 		if a.ID == except || a.Desired == model.WantTerminated {
 			continue
 		}
 		for _, number := range slices.Compact([]int{a.TargetRelease, a.CurrentRelease}) {
 			release := v.Release(a.ID, number)
-			if m, ok := findMount(a, release, name); ok {
+			if m, ok := findMount(a, release, part); ok {
 				found = append(found, appMount{m, a, release})
 				break
 			}
@@ -35,20 +40,24 @@ func appMountsOf(v View, name string, except model.AppID) (found []appMount) {
 	return found
 }
 
-// findMount returns the mount of a volume in any replica of a release, which may be nil.
-func findMount(a *model.App, release *model.Release, name string) (model.VolumeMount, bool) {
+// findMount returns a mount that overlaps part in any replica of a release, which may be nil. It prefers a writable
+// mount.
+func findMount(a *model.App, release *model.Release, part model.VolumeMount) (model.VolumeMount, bool) {
 	if release == nil {
 		return model.VolumeMount{}, false
 	}
 	all := slices.Clone(release.Spec.Volumes)
 	// The names of separate volumes begin with that of the app, of which a long one is shortened.
 	prefix := strings.ReplaceAll(core.AppPath(a), "/", ".")
-	if strings.HasPrefix(name, strings.TrimRight(prefix[:min(len(prefix), model.MaxAppNameBytes)], "-")) {
+	if strings.HasPrefix(part.Name, strings.TrimRight(prefix[:min(len(prefix), model.MaxAppNameBytes)], "-")) {
 		for number := range max(a.Replicas, 1) {
 			all = append(all, OwnMounts(a, release, number+1)...)
 		}
 	}
-	if k := slices.IndexFunc(all, func(m model.VolumeMount) bool { return m.Name == name }); k >= 0 {
+	if k := slices.IndexFunc(all, func(m model.VolumeMount) bool { return m.Overlaps(part) && !m.ReadOnly }); k >= 0 {
+		return all[k], true
+	}
+	if k := slices.IndexFunc(all, part.Overlaps); k >= 0 {
 		return all[k], true
 	}
 	return model.VolumeMount{}, false

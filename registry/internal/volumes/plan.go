@@ -14,6 +14,7 @@ type Review struct {
 	app           *model.App // after the change
 	release       *model.Release
 	before, after []replicaMount
+	filesBefore   []model.FileMount
 
 	Volumes  []model.PlannedVolume
 	Warnings []model.Warning
@@ -29,7 +30,9 @@ type replicaMount struct {
 // source returns the name of the volume, or the path of the host directory.
 func (m replicaMount) source() string { return m.Name + m.HostPath }
 
-func (m replicaMount) hasSourceOf(other replicaMount) bool { return m.source() == other.source() }
+func (m replicaMount) hasSourceOf(other replicaMount) bool {
+	return m.source() == other.source() && m.Subpath == other.Subpath
+}
 
 func (m replicaMount) isSame(other replicaMount) bool {
 	return m.hasSourceOf(other) && m.Path == other.Path
@@ -54,11 +57,16 @@ func ReviewChange(v View, before, a *model.App, release *model.Release) *Review 
 	c := &Review{v: v, app: a, release: release, after: replicaMounts(a, release)}
 	c.Volumes, c.Warnings = []model.PlannedVolume{}, []model.Warning{}
 	if before != nil {
-		c.before = replicaMounts(before, v.Release(a.ID, cmp.Or(before.TargetRelease, before.LatestRelease)))
+		former := v.Release(a.ID, cmp.Or(before.TargetRelease, before.LatestRelease))
+		c.before = replicaMounts(before, former)
+		c.filesBefore = former.Spec.Runtime.MountFiles
 	}
 	for _, m := range c.after {
 		c.reviewMount(m)
 		c.warnOfHiding(m)
+	}
+	for _, m := range release.Spec.Runtime.MountFiles {
+		c.warnOfHidingFile(m)
 	}
 	for _, path := range release.TemporaryVolumes {
 		c.addVolume(replicaMount{VolumeMount: model.VolumeMount{Path: path}}, model.UseTemporary, nil)
@@ -106,12 +114,12 @@ func (c *Review) reviewMount(m replicaMount) {
 		c.addVolume(m, model.UseKept, nil)
 		return
 	}
-	apps := appMountsOf(c.v, m.Name, c.app.ID)
-	users := appPaths(apps)
+	users := appPaths(appMountsOf(c.v, m.Name, c.app.ID))
+	apps := appMountsOverlapping(c.v, m.VolumeMount, c.app.ID)
 	writers := appPaths(slices.DeleteFunc(slices.Clone(apps), func(other appMount) bool { return other.ReadOnly }))
 	for _, i := range c.otherInstances(m.Name) {
 		users = append(users, string(i.ID))
-		if slices.ContainsFunc(i.Volumes, func(o model.VolumeMount) bool { return o.Name == m.Name && !o.ReadOnly }) {
+		if slices.ContainsFunc(i.Volumes, func(o model.VolumeMount) bool { return m.Overlaps(o) && !o.ReadOnly }) {
 			writers = append(writers, string(i.ID))
 		}
 	}

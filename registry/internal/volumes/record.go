@@ -118,10 +118,10 @@ func SetsOf(v View, a *model.App) (sets []Set) {
 	return sets
 }
 
-// NamesOf returns the names of the volumes among some mounts.
+// NamesOf returns the names of the volumes among some mounts, each once.
 func NamesOf(mounts []model.VolumeMount) (names []string) {
 	for _, m := range mounts {
-		if m.Name != "" {
+		if m.Name != "" && !slices.Contains(names, m.Name) {
 			names = append(names, m.Name)
 		}
 	}

@@ -216,7 +216,7 @@ func HomeNodes(v View, i *model.Instance) map[string][]*model.Node {
 	homes, seen := map[string][]*model.Node{}, v.Scope
 	v.Scope = state.Scope{}
 	for _, m := range i.Volumes {
-		if m.Name == "" {
+		if m.Name == "" || homes[m.Name] != nil {
 			continue
 		}
 		for n := range NodesWithVolumes(v) {
@@ -242,11 +242,9 @@ func IsAbandoned(v View, i *model.Instance) bool {
 
 // MountsOf returns the volumes, host directories and disk limit that an instance requires of its node.
 func MountsOf(i *model.Instance) scheduler.Mounts {
-	m := scheduler.Mounts{DiskLimited: i.DiskLimitMB > 0}
+	m := scheduler.Mounts{Volumes: NamesOf(i.Volumes), DiskLimited: i.DiskLimitMB > 0}
 	for _, mount := range i.Volumes {
-		if mount.Name != "" {
-			m.Volumes = append(m.Volumes, mount.Name)
-		} else {
+		if mount.Name == "" {
 			m.HostPaths = append(m.HostPaths, mount.HostPath)
 		}
 	}

@@ -16,7 +16,10 @@ func (c *Review) warn(w model.Warning) {
 	if w.Acknowledge == "" {
 		w.Acknowledge = "deploy with --acknowledge " + w.Code
 	}
-	c.Warnings = append(c.Warnings, w)
+	// A volume at several paths has the same problem at each.
+	if !slices.ContainsFunc(c.Warnings, func(other model.Warning) bool { return other.Message == w.Message }) {
+		c.Warnings = append(c.Warnings, w)
+	}
 }
 
 // WarningsExcept returns the warnings that have none of the codes.
@@ -25,11 +28,8 @@ func (c *Review) WarningsExcept(codes []string) []model.Warning {
 }
 
 func sharedAdvice(m model.VolumeMount) string {
-	mode := "shared"
-	if m.ReadOnly {
-		mode = "ro,shared"
-	}
-	return fmt.Sprintf("mount it as --volume %s:%s:%s", m.Name, m.Path, mode)
+	m.Shared = true
+	return "mount it as --volume " + m.FlagValue()
 }
 
 // separateAdvice names a volume to use instead of a shared one: if possible, the one with the app's data at that path.
@@ -42,8 +42,8 @@ func (c *Review) separateAdvice(m replicaMount) string {
 			return fmt.Sprintf("deploy %s without a volume at %s, so that each replica keeps its own, such as %s",
 				core.AppPath(c.app), m.Path, own.Name)
 		default:
-			return fmt.Sprintf("keep the app's own data with muster deploy %s --volume %s:%s",
-				core.AppPath(c.app), own.source(), m.Path)
+			return fmt.Sprintf("keep the app's own data with muster deploy %s --volume %s",
+				core.AppPath(c.app), own.FlagValue())
 		}
 	}
 	return fmt.Sprintf("give the app its own volume with muster deploy %s --volume %s:%s",
@@ -54,6 +54,9 @@ func (c *Review) separateAdvice(m replicaMount) string {
 func (m replicaMount) describe() string {
 	if m.Name == "" {
 		return "the host directory " + m.HostPath
+	}
+	if m.Subpath != "" {
+		return m.Subpath + " of the volume " + m.Name
 	}
 	return "the volume " + m.Name
 }
@@ -109,11 +112,14 @@ func (c *Review) warnOfLeaving(old replicaMount) {
 	} else if ok {
 		now = "in the new, empty volume " + m.Name
 	}
+	if hasFileAt(c.release.Spec.Runtime.MountFiles, old.Path) {
+		now = "a mounted file of the release"
+	}
 	fate := "is left behind with its data"
 	if k := slices.IndexFunc(c.after, old.hasSourceOf); k >= 0 {
 		fate = "moves to " + c.after[k].Path
 	}
-	avoid := fmt.Sprintf("run muster deploy %s with --volume %s:%s", core.AppPath(c.app), old.source(), old.Path)
+	avoid := fmt.Sprintf("run muster deploy %s with --volume %s", core.AppPath(c.app), old.FlagValue())
 	if old.number > 0 && c.app.Replicas > 1 {
 		fate += ", like those of the other replicas"
 		avoid = "stay on the former release, or return to it with muster app rollback " + core.AppPath(c.app)
@@ -139,6 +145,24 @@ func (c *Review) warnOfHiding(m replicaMount) {
 		Message: fmt.Sprintf("%s hides the files that %s has in %s", m.describe(), below.describe(), m.Path),
 		Avoid: fmt.Sprintf("mount it outside of %s, and copy the files to it first; muster app rollback %s shows "+
 			"them again", below.Path, core.AppPath(c.app)),
+	})
+}
+
+// hasFileAt reports whether a path is at or below one of the mounted files.
+func hasFileAt(files []model.FileMount, p string) bool {
+	return slices.ContainsFunc(files, func(m model.FileMount) bool { return model.Within(p, m.Path) })
+}
+
+// warnOfHidingFile warns of a new mounted file inside of a mount that stays.
+func (c *Review) warnOfHidingFile(m model.FileMount) {
+	below, ok := mountAt(c.before, m.Path)
+	if !ok || hasFileAt(c.filesBefore, m.Path) || !slices.ContainsFunc(c.after, below.isSame) || !c.exists(below) {
+		return
+	}
+	c.warn(model.Warning{
+		Code:    model.WarnVolumeHidden,
+		Message: fmt.Sprintf("the mounted file %s hides anything that %s has there", m.Path, below.describe()),
+		Avoid:   "mount it outside of " + below.Path,
 	})
 }
 
@@ -170,7 +194,8 @@ func (c *Review) warnOfEndedBackups() {
 	var names []string
 	for _, m := range c.after {
 		o := c.v.VolumeRecord(m.Name)
-		if o == nil || len(o.Backups) == 0 && o.Every == 0 || slices.ContainsFunc(c.before, m.hasSourceOf) {
+		had := slices.ContainsFunc(c.before, func(old replicaMount) bool { return old.Name == m.Name })
+		if o == nil || len(o.Backups) == 0 && o.Every == 0 || had || slices.Contains(names, m.Name) {
 			continue
 		}
 		if c.exists(m) && len(appMountsOf(c.v, m.Name, c.app.ID)) == 0 { // otherwise that app's settings apply
@@ -237,13 +262,15 @@ func (r *Registry) InstanceWarnings(scope state.Scope, i *model.Instance) (warni
 		if m.Name == "" || m.ReadOnly || m.Shared {
 			continue
 		}
-		if apps := appPaths(appMountsOf(v, m.Name, "")); len(apps) > 0 {
+		if apps := appPaths(appMountsOverlapping(v, m, "")); len(apps) > 0 {
+			reader := m
+			reader.ReadOnly = true
 			warnings = append(warnings, model.Warning{
 				Code: model.WarnVolumeShared,
 				Message: fmt.Sprintf("%s can write to the data of %s in the volume %s",
 					i.ID, strings.Join(apps, " and "), m.Name),
-				Avoid: fmt.Sprintf("run muster instance terminate %s, and mount it as --volume %s:%s:ro",
-					i.ID, m.Name, m.Path),
+				Avoid: fmt.Sprintf("run muster instance terminate %s, and mount it as --volume %s",
+					i.ID, reader.FlagValue()),
 				Acknowledge: sharedAdvice(m),
 			})
 		}

@@ -1,7 +1,9 @@
 // Command guestbook is a web app that stores lines in the PostgreSQL at $DB. It answers / with $PROJECT and $VERSION.
+// The file /run/secrets/version overrides $VERSION.
 package main
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -16,7 +18,8 @@ import (
 
 func main() {
 	stop, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	name := os.Getenv("PROJECT") + " " + os.Getenv("VERSION")
+	version, _ := os.ReadFile("/run/secrets/version")
+	name := os.Getenv("PROJECT") + " " + cmp.Or(string(version), os.Getenv("VERSION"))
 	if os.Getenv("DB") == "" {
 		log.Fatal("DB is not set")
 	}

@@ -1,0 +1,49 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"net/http"
+
+	"github.com/muster-cloud/muster/internal/upload"
+	"github.com/muster-cloud/muster/model"
+)
+
+// mountedFiles implements registry.MountedFiles. Mounted files are in the directory of uploads, so they are checked,
+// copied between servers, backed up and deleted in the same way.
+type mountedFiles struct{ *Server }
+
+func (f mountedFiles) key(ctx context.Context) (upload.MountKey, error) {
+	secret, err := f.store.EnsureSecret(ctx, "mounted files", rand.Text())
+	return upload.MountKey(secret), err
+}
+
+func (f mountedFiles) ID(ctx context.Context, checksum string) (string, error) {
+	key, err := f.key(ctx)
+	if err != nil {
+		return "", err
+	}
+	return key.ID(checksum), nil
+}
+
+func (f mountedFiles) Retain(id string) error { return f.uploads.RetainMount(id) }
+
+// storeMountedFile serves PUT /mounted-files. The checksum gives access to the content, so the audit log gets the id.
+func (t *term) storeMountedFile(r *http.Request, control *http.ResponseController) (u model.Upload, err error) {
+	ctx := r.Context()
+	key, err := mountedFiles{t.Server}.key(ctx)
+	if err != nil {
+		return u, err
+	}
+	body := &incoming{s: t, by: model.PrincipalOf(ctx), from: r.Body, control: control, sum: sha256.New()}
+	defer body.watch()()
+	u.SHA256, u.Size, err = t.uploads.PutMount(ctx, key, body, r.ContentLength, func() error { return body.check(r) })
+	if err != nil {
+		return u, err
+	}
+	if err := t.members.spread(ctx); err != nil {
+		return u, err
+	}
+	return u, t.registry.AuditUpload(ctx, model.Upload{URL: "mounted file " + key.ID(u.SHA256)})
+}

@@ -67,7 +67,6 @@ func (r *Registry) endServices(v View, w *Writes, i *model.Instance, gone func(*
 			reason = s.StatusReason
 		}
 		r.fleet.MarkRemoved(next, reason)
-		r.fleet.CheckOutputs.Forget(s.ID)
 		w.Service(next, next.StatusReason)
 		if s.OwnsInstance && i.Status != model.Terminating {
 			r.fleet.BeginTermination(v, w, i, "its service "+string(s.ID)+" was removed")

@@ -13,7 +13,7 @@ import (
 
 // FilesInUse returns the digests of the images and the checksums of the uploads that the servers must keep. The
 // checksums include the ids of mounted files.
-func (r *Registry) FilesInUse() (digests, checksums []string) {
+func (r *Area) FilesInUse() (digests, checksums []string) {
 	v := r.View()
 	uploads := describeMountedFiles(v, allReleases(v))
 	maps.Insert(uploads, uploadUsers(v))
@@ -61,7 +61,7 @@ func fileDescriptions(v View) map[string]string {
 }
 
 // FilesCondition returns FILES_DAMAGED, or nil. It names only what the view may see.
-func (r *Registry) FilesCondition(v View) *model.Condition {
+func (r *Area) FilesCondition(v View) *model.Condition {
 	if r.Files == nil {
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 
 // IdentifyMountedFiles returns mounts with ids in place of checksums. Everybody can read ids, so it accepts one in the
 // input only if a release of the app has it. app is nil for a service or a new app.
-func (r *Registry) IdentifyMountedFiles(
+func (r *Area) IdentifyMountedFiles(
 	ctx context.Context, app *model.App, mounts []model.FileMount,
 ) (_ []model.FileMount, err error) {
 	if r.MountedFiles == nil {
@@ -34,7 +34,7 @@ func (r *Registry) IdentifyMountedFiles(
 }
 
 // RetainMountedFiles protects files from garbage collection while their user is created. NOT_FOUND: one is not stored.
-func (r *Registry) RetainMountedFiles(mounts []model.FileMount) error {
+func (r *Area) RetainMountedFiles(mounts []model.FileMount) error {
 	if r.MountedFiles == nil {
 		return nil
 	}

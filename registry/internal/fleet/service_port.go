@@ -6,7 +6,7 @@ import (
 )
 
 // givePort assigns the requested node ports to a service, and free ones where it requests any.
-func (r *Registry) givePort(v View, s *model.Service, i *model.Instance) error {
+func (r *Area) givePort(v View, s *model.Service, i *model.Instance) error {
 	if i.NodeUID == "" {
 		return nil
 	}
@@ -25,6 +25,6 @@ func (r *Registry) givePort(v View, s *model.Service, i *model.Instance) error {
 }
 
 // PortWarnings returns the warnings about the ports of a service to deploy.
-func (r *Registry) PortWarnings(in model.DeployServiceInput) []model.Warning {
+func (r *Area) PortWarnings(in model.DeployServiceInput) []model.Warning {
 	return in.PortWarnings(r.catalog.FindImage(r.View(), in.Launch().Image))
 }

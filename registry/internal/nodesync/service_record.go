@@ -72,7 +72,7 @@ func unpackRecord(record string) io.Reader {
 }
 
 // parseRecord parses a record from an agent. It returns nil when there is none or when it is invalid.
-func (r *Registry) parseRecord(text string, in model.InstanceID) *serviceRecord {
+func (r *Area) parseRecord(text string, in model.InstanceID) *serviceRecord {
 	var record serviceRecord
 	if text == "" || json.NewDecoder(unpackRecord(text)).Decode(&record) != nil {
 		return nil

@@ -24,7 +24,7 @@ var runtimeExamples = model.Runtime{
 	DNS:        []string{"10.0.0.53"},
 	DNSSearch:  []string{"example.org"},
 	DNSOptions: []string{"ndots:2"},
-	Ports: []model.PortMapping{{Port: 53, Target: 5353, Count: 2, Protocol: model.UDP, Address: "127.0.0.1"}},
+	Ports:      []model.PortMapping{{Port: 53, Target: 5353, Count: 2, Protocol: model.UDP, Address: "127.0.0.1"}},
 }
 
 // fillValue sets a value, and everything in it, to something other than zero.

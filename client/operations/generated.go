@@ -321,6 +321,7 @@ func (v *AppBackups) GetBackupPolicy() model.BackupPolicy { return v.BackupPolic
 func (v *AppBackups) GetVolumeRecords() []model.VolumeRecord { return v.VolumeRecords }
 
 func (v *AppBackups) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -572,6 +573,7 @@ type BackUpVolumeBackUpVolumeBackUpVolumePayload struct {
 func (v *BackUpVolumeBackUpVolumeBackUpVolumePayload) GetJob() *model.VolumeJob { return v.Job }
 
 func (v *BackUpVolumeBackUpVolumeBackUpVolumePayload) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -690,6 +692,7 @@ func (v *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload) GetJob() *model.V
 }
 
 func (v *CancelVolumeJobCancelVolumeJobCancelVolumeJobPayload) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -1111,10 +1114,17 @@ func (v *DeployAppResponse) GetDeployApp() *DeployAppDeployAppDeployAppPayload {
 //
 // The result of `deployService`.
 type DeployServiceDeployServiceDeployServicePayload struct {
+	// The effects of its ports that may be unexpected. Its instance has the warnings about volumes.
+	Warnings []model.Warning `json:"warnings"`
 	// The service.
 	Service *Service `json:"service"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
+}
+
+// GetWarnings returns DeployServiceDeployServiceDeployServicePayload.Warnings, and is useful for accessing the field via an interface.
+func (v *DeployServiceDeployServiceDeployServicePayload) GetWarnings() []model.Warning {
+	return v.Warnings
 }
 
 // GetService returns DeployServiceDeployServiceDeployServicePayload.Service, and is useful for accessing the field via an interface.
@@ -1340,6 +1350,7 @@ func (v *Evidence) GetClockSkew() *time.Duration { return v.ClockSkew }
 func (v *Evidence) GetExitCode() *int { return v.ExitCode }
 
 func (v *Evidence) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -1572,6 +1583,7 @@ type HeartbeatResponse struct {
 func (v *HeartbeatResponse) GetHeartbeat() *model.Beat { return v.Heartbeat }
 
 func (v *HeartbeatResponse) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -1765,6 +1777,7 @@ func (v *ImageConfig) GetLabels() model.Map { return v.Labels }
 func (v *ImageConfig) GetCheck() *model.Check { return v.Check }
 
 func (v *ImageConfig) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -2779,6 +2792,7 @@ func (v *ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge) GetNode(
 }
 
 func (v *ListVolumeJobsVolumeJobsVolumeJobConnectionEdgesVolumeJobEdge) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -2887,6 +2901,7 @@ func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEd
 }
 
 func (v *ListVolumeRecordsVolumeRecordsVolumeRecordConnectionEdgesVolumeRecordEdge) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -3497,6 +3512,7 @@ type ReadAssignmentsResponse struct {
 func (v *ReadAssignmentsResponse) GetAssignments() *model.Assignments { return v.Assignments }
 
 func (v *ReadAssignmentsResponse) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -3658,6 +3674,7 @@ func (v *Recovery) GetApp() *App { return v.App }
 func (v *Recovery) GetJobs() []model.VolumeJob { return v.Jobs }
 
 func (v *Recovery) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -3999,7 +4016,7 @@ type ReleaseSpec struct {
 	Runtime model.Runtime `json:"-"`
 	// The port in the instance; 0 for none.
 	Port int `json:"port"`
-	// The port of the node; null for none.
+	// The first port of the node that is forwarded to `port`; null for none.
 	Publish *model.Published `json:"publish"`
 	// The health checks.
 	Checks []model.Check `json:"-"`
@@ -4088,6 +4105,7 @@ func (v *ReleaseSpec) GetStableFor() time.Duration { return v.StableFor }
 func (v *ReleaseSpec) GetDrainFor() time.Duration { return v.DrainFor }
 
 func (v *ReleaseSpec) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -4703,6 +4721,7 @@ type RestoreVolumeRestoreVolumeRestoreVolumePayload struct {
 func (v *RestoreVolumeRestoreVolumeRestoreVolumePayload) GetJob() *model.VolumeJob { return v.Job }
 
 func (v *RestoreVolumeRestoreVolumeRestoreVolumePayload) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -4957,6 +4976,7 @@ func (v *Rollout) GetUnavailable() int { return v.Unavailable }
 func (v *Rollout) GetDeadline() time.Duration { return v.Deadline }
 
 func (v *Rollout) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -5160,6 +5180,7 @@ func (v *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload) GetJob() *m
 }
 
 func (v *ScanVolumeBackupsScanVolumeBackupsScanVolumeBackupsPayload) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -5250,6 +5271,7 @@ func (v *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload)
 }
 
 func (v *ScheduleVolumeBackupsScheduleVolumeBackupsScheduleVolumeBackupsPayload) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -5377,6 +5399,7 @@ func (v *ServerInfo) GetUnhealthyAfter() time.Duration { return v.UnhealthyAfter
 func (v *ServerInfo) GetPruneAfter() time.Duration { return v.PruneAfter }
 
 func (v *ServerInfo) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -5554,7 +5577,7 @@ type Service struct {
 	Runtime model.Runtime `json:"-"`
 	// The port of the service in the instance; 0 for none.
 	Port int `json:"port"`
-	// The port of the node that is forwarded to the service; null for none.
+	// The first port of the node that is forwarded to `port`; null for none.
 	Publish *model.Published `json:"publish"`
 	// The health checks of the service.
 	Checks []model.Check `json:"-"`
@@ -5744,6 +5767,7 @@ func (v *Service) GetRemovedAt() *time.Time { return v.RemovedAt }
 func (v *Service) GetRevision() int64 { return v.Revision }
 
 func (v *Service) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -6505,6 +6529,7 @@ func (v *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload) GetJob()
 }
 
 func (v *VerifyVolumeBackupVerifyVolumeBackupVerifyVolumeBackupPayload) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -6676,6 +6701,7 @@ type VolumeJobByIDResponse struct {
 func (v *VolumeJobByIDResponse) GetVolumeJob() *model.VolumeJob { return v.VolumeJob }
 
 func (v *VolumeJobByIDResponse) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -6750,6 +6776,7 @@ type VolumeRecordByNameResponse struct {
 func (v *VolumeRecordByNameResponse) GetVolumeRecord() *model.VolumeRecord { return v.VolumeRecord }
 
 func (v *VolumeRecordByNameResponse) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -7377,6 +7404,7 @@ func (v *Why) GetBecause() []string { return v.Explanation.Because }
 func (v *Why) GetRemedies() []model.Remedy { return v.Explanation.Remedies }
 
 func (v *Why) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -7563,6 +7591,7 @@ type __CreateJoinTokenInput struct {
 func (v *__CreateJoinTokenInput) GetInput() model.CreateJoinTokenInput { return v.Input }
 
 func (v *__CreateJoinTokenInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -7633,6 +7662,7 @@ type __CreateSignInInput struct {
 func (v *__CreateSignInInput) GetTtl() time.Duration { return v.Ttl }
 
 func (v *__CreateSignInInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -7703,6 +7733,7 @@ type __DeployAppInput struct {
 func (v *__DeployAppInput) GetInput() model.DeployAppInput { return v.Input }
 
 func (v *__DeployAppInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -7773,6 +7804,7 @@ type __DeployServiceInput struct {
 func (v *__DeployServiceInput) GetInput() model.DeployServiceInput { return v.Input }
 
 func (v *__DeployServiceInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -7851,6 +7883,7 @@ type __DrainNodeInput struct {
 func (v *__DrainNodeInput) GetInput() model.DrainNodeInput { return v.Input }
 
 func (v *__DrainNodeInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -8029,6 +8062,7 @@ type __LaunchInstanceInput struct {
 func (v *__LaunchInstanceInput) GetInput() model.LaunchInstanceInput { return v.Input }
 
 func (v *__LaunchInstanceInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -8371,6 +8405,7 @@ type __PlanAppInput struct {
 func (v *__PlanAppInput) GetInput() model.DeployAppInput { return v.Input }
 
 func (v *__PlanAppInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -8461,6 +8496,7 @@ func (v *__PullImageInput) GetId() string { return v.Id }
 func (v *__PullImageInput) GetWait() *time.Duration { return v.Wait }
 
 func (v *__PullImageInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -8607,6 +8643,7 @@ type __RegisterInput struct {
 func (v *__RegisterInput) GetInput() model.RegisterInput { return v.Input }
 
 func (v *__RegisterInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -8685,6 +8722,7 @@ type __RegisterServiceInput struct {
 func (v *__RegisterServiceInput) GetInput() model.RegisterServiceInput { return v.Input }
 
 func (v *__RegisterServiceInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -8923,6 +8961,7 @@ func (v *__RotateAccessKeyInput) GetId() string { return v.Id }
 func (v *__RotateAccessKeyInput) GetOverlap() *time.Duration { return v.Overlap }
 
 func (v *__RotateAccessKeyInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -9035,6 +9074,7 @@ func (v *__ScheduleVolumeBackupsInput) GetName() string { return v.Name }
 func (v *__ScheduleVolumeBackupsInput) GetEvery() time.Duration { return v.Every }
 
 func (v *__ScheduleVolumeBackupsInput) UnmarshalJSON(b []byte) error {
+
 	if string(b) == "null" {
 		return nil
 	}
@@ -9786,6 +9826,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 `
 
@@ -9952,6 +10000,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -10522,6 +10578,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 `
 
@@ -10554,6 +10618,12 @@ func DeployApp(
 const DeployService_Operation = `
 mutation DeployService ($input: DeployServiceInput!) {
 	deployService(input: $input) {
+		warnings {
+			code
+			message
+			avoid
+			acknowledge
+		}
 		service {
 			... Service
 		}
@@ -10689,6 +10759,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -12972,6 +13050,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -13972,6 +14058,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 `
 
@@ -14665,6 +14759,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -15162,6 +15264,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -15432,6 +15542,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -15659,6 +15777,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 `
 
@@ -15916,6 +16042,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -16483,6 +16617,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 `
 
@@ -17006,6 +17148,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -17433,6 +17583,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -17758,6 +17916,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason
@@ -18633,6 +18799,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 `
 
@@ -19183,6 +19357,14 @@ fragment RuntimeFields on Runtime {
 	dns
 	dnsSearch
 	dnsOptions
+	ports {
+		port
+		target
+		count
+		protocol
+		address
+		assigned
+	}
 }
 fragment Evidence on Evidence {
 	reason

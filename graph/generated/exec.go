@@ -401,6 +401,7 @@ type ComplexityRoot struct {
 	DeployServicePayload struct {
 		Revision func(childComplexity int) int
 		Service  func(childComplexity int) int
+		Warnings func(childComplexity int) int
 	}
 
 	DeregisterPayload struct {
@@ -954,6 +955,15 @@ type ComplexityRoot struct {
 		Volume     func(childComplexity int) int
 	}
 
+	PortMapping struct {
+		Address  func(childComplexity int) int
+		Assigned func(childComplexity int) int
+		Count    func(childComplexity int) int
+		Port     func(childComplexity int) int
+		Protocol func(childComplexity int) int
+		Target   func(childComplexity int) int
+	}
+
 	Published struct {
 		Address  func(childComplexity int) int
 		Port     func(childComplexity int) int
@@ -1137,6 +1147,7 @@ type ComplexityRoot struct {
 		NodeID             func(childComplexity int) int
 		NodeSelector       func(childComplexity int) int
 		Port               func(childComplexity int) int
+		Ports              func(childComplexity int) int
 		Publish            func(childComplexity int) int
 		RegisterWhenStable func(childComplexity int) int
 		RequireReachable   func(childComplexity int) int
@@ -1301,6 +1312,7 @@ type ComplexityRoot struct {
 		MountFiles      func(childComplexity int) int
 		NoNewPrivileges func(childComplexity int) int
 		PidsLimit       func(childComplexity int) int
+		Ports           func(childComplexity int) int
 		ReadOnly        func(childComplexity int) int
 		ShmSizeMB       func(childComplexity int) int
 		StopGrace       func(childComplexity int) int
@@ -1380,6 +1392,7 @@ type ComplexityRoot struct {
 		OwnsInstance         func(childComplexity int) int
 		PID                  func(childComplexity int) int
 		Port                 func(childComplexity int) int
+		Ports                func(childComplexity int) int
 		Publish              func(childComplexity int) int
 		RegisterWhenStable   func(childComplexity int) int
 		RegistrationProblems func(childComplexity int) int
@@ -3445,6 +3458,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.DeployServicePayload.Service(childComplexity), true
+	case "DeployServicePayload.warnings":
+		if e.ComplexityRoot.DeployServicePayload.Warnings == nil {
+			break
+		}
+
+		return e.ComplexityRoot.DeployServicePayload.Warnings(childComplexity), true
 
 	case "DeregisterPayload.registration":
 		if e.ComplexityRoot.DeregisterPayload.Registration == nil {
@@ -6147,6 +6166,43 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 
 		return e.ComplexityRoot.PlannedVolume.Volume(childComplexity), true
 
+	case "PortMapping.address":
+		if e.ComplexityRoot.PortMapping.Address == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PortMapping.Address(childComplexity), true
+	case "PortMapping.assigned":
+		if e.ComplexityRoot.PortMapping.Assigned == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PortMapping.Assigned(childComplexity), true
+	case "PortMapping.count":
+		if e.ComplexityRoot.PortMapping.Count == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PortMapping.Count(childComplexity), true
+	case "PortMapping.port":
+		if e.ComplexityRoot.PortMapping.Port == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PortMapping.Port(childComplexity), true
+	case "PortMapping.protocol":
+		if e.ComplexityRoot.PortMapping.Protocol == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PortMapping.Protocol(childComplexity), true
+	case "PortMapping.target":
+		if e.ComplexityRoot.PortMapping.Target == nil {
+			break
+		}
+
+		return e.ComplexityRoot.PortMapping.Target(childComplexity), true
+
 	case "Published.address":
 		if e.ComplexityRoot.Published.Address == nil {
 			break
@@ -7140,6 +7196,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.ReleaseSpec.Port(childComplexity), true
+	case "ReleaseSpec.ports":
+		if e.ComplexityRoot.ReleaseSpec.Ports == nil {
+			break
+		}
+
+		return e.ComplexityRoot.ReleaseSpec.Ports(childComplexity), true
 	case "ReleaseSpec.publish":
 		if e.ComplexityRoot.ReleaseSpec.Publish == nil {
 			break
@@ -7699,6 +7761,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Runtime.PidsLimit(childComplexity), true
+	case "Runtime.ports":
+		if e.ComplexityRoot.Runtime.Ports == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Runtime.Ports(childComplexity), true
 	case "Runtime.readOnly":
 		if e.ComplexityRoot.Runtime.ReadOnly == nil {
 			break
@@ -8076,6 +8144,12 @@ func (e *executableSchema) Complexity(ctx context.Context, typeName, field strin
 		}
 
 		return e.ComplexityRoot.Service.Port(childComplexity), true
+	case "Service.ports":
+		if e.ComplexityRoot.Service.Ports == nil {
+			break
+		}
+
+		return e.ComplexityRoot.Service.Ports(childComplexity), true
 	case "Service.publish":
 		if e.ComplexityRoot.Service.Publish == nil {
 			break
@@ -9781,6 +9855,7 @@ func (e *executableSchema) Exec(ctx context.Context) graphql.ResponseHandler {
 			graphql.NewInputUnmarshaler("NodeConditionInput", ec.unmarshalInputNodeConditionInput),
 			graphql.NewInputUnmarshaler("NodeFilter", ec.unmarshalInputNodeFilter),
 			graphql.NewInputUnmarshaler("PauseRolloutInput", ec.unmarshalInputPauseRolloutInput),
+			graphql.NewInputUnmarshaler("PortMappingInput", ec.unmarshalInputPortMappingInput),
 			graphql.NewInputUnmarshaler("PublishInput", ec.unmarshalInputPublishInput),
 			graphql.NewInputUnmarshaler("PullImageInput", ec.unmarshalInputPullImageInput),
 			graphql.NewInputUnmarshaler("RecoverAppInput", ec.unmarshalInputRecoverAppInput),
@@ -9963,8 +10038,8 @@ scalar Duration
 scalar Cursor
 
 """
-An object with string values, such as labels: at most 64 entries, keys of at most 128 bytes, values of at most 4,096
-bytes.
+An object with string values, such as labels: at most 256 entries, keys of at most 128 bytes, values of at most 4,096
+bytes. Environment variables have higher limits.
 """
 scalar Map
 
@@ -11637,13 +11712,13 @@ input LaunchInstanceInput {
   has none. With an OCI image, it replaces the image's command and follows its entrypoint.
   """
   command: [String!]
-  "The environment variables, at most 64 and 32 KiB. No query returns their values."
+  "The environment variables, at most 2,048 and 256 KiB. No query returns their values."
   env: Map
   "The labels of the instance."
   labels: Map
   "Labels that the node must have."
   nodeSelector: Map
-  "The volumes and host directories to mount, at most 16. The instance is placed on the node that stores its volumes."
+  "The volumes and host directories to mount, at most 128. The instance runs on the node that stores its volumes."
   volumes: [VolumeMountInput!]
   """
   The limit of the instance's own disk without volumes, in MiB, from 32 to 16,777,216. Writes beyond it fail as on a
@@ -11848,8 +11923,10 @@ type Service {
   dir: String!
   "The port of the service in the instance; 0 for none."
   port: Int!
-  "The port of the node that is forwarded to the service; null for none."
+  "The first port of the node that is forwarded to ` + "`" + `port` + "`" + `; null for none."
   publish: Published
+  "All ports of the node that are forwarded to the service."
+  ports: [PortMapping!]!
   "The health checks of the service."
   checks: [Check!]!
   "The latest result of each health check."
@@ -11959,6 +12036,40 @@ input PublishInput {
   address: String = ""
 }
 
+"A port of a node, or a range of them, that is forwarded to an instance."
+type PortMapping {
+  "The first port of the node; 0 while a free one is still to be chosen."
+  port: Int!
+  "The first port in the instance."
+  target: Int!
+  "The number of consecutive ports."
+  count: Int!
+  "The protocol."
+  protocol: PortProtocol!
+  "The address of the node, as in ` + "`" + `Published` + "`" + `."
+  address: String!
+  "Whether the server chose the port of the node. Replicas share only the other ports."
+  assigned: Boolean!
+}
+
+"A port of a node, or a range of them, to forward to an instance."
+input PortMappingInput {
+  "The first port of the node, from 1 to 65535; 0 (the default) for any free ports."
+  port: Int = 0
+  """
+  The first port in the instance; 0 (the default) for the port of the service. The default is the node port's number
+  instead for a range, and in a list of several mappings if the service has no port, a mapping has that port already, or
+  the image exposes one of the numbers without a target.
+  """
+  target: Int = 0
+  "The number of consecutive ports; 1 by default."
+  count: Int = 1
+  "The protocol; TCP by default."
+  protocol: PortProtocol = TCP
+  "The address of the node, as in ` + "`" + `PublishInput` + "`" + `."
+  address: String = ""
+}
+
 "The kind of a health check."
 enum CheckKind {
   "Runs a command in the instance. Exit code 0 is OK, 1 is WARNING, 2 is CRITICAL and any other is UNKNOWN."
@@ -12059,9 +12170,9 @@ input CheckInput {
   pause: Duration = "0s"
   "The time from the start of the service to the first run, at most 24h."
   initialDelay: Duration = "0s"
-  "The number of consecutive failed runs that change the status from OK, from 1 to 100."
+  "The number of consecutive failed runs that change the status from OK, from 1 to 1,000."
   failAfter: Int = 1
-  "The number of consecutive successful runs that change the status to OK, from 1 to 100."
+  "The number of consecutive successful runs that change the status to OK, from 1 to 1,000."
   passAfter: Int = 1
   "The time after ` + "`" + `initialDelay` + "`" + ` in which failures do not count until a run passes, at most 24h."
   startPeriod: Duration = "0s"
@@ -12166,6 +12277,8 @@ type Runtime {
   dnsSearch: [String!]
   "Options of /etc/resolv.conf, in place of the node's."
   dnsOptions: [String!]
+  "The node ports, unless ` + "`" + `port` + "`" + ` and ` + "`" + `publish` + "`" + ` describe them completely."
+  ports: [PortMapping!]
 }
 
 "Settings of a service or an app that its node applies. A node whose agent is too old for a field is not chosen."
@@ -12208,6 +12321,11 @@ input RuntimeInput {
   dnsSearch: [String!]
   "Options of /etc/resolv.conf, in place of the node's."
   dnsOptions: [String!]
+  """
+  The node ports, instead of ` + "`" + `publish` + "`" + `: at most 1,000, where each port of a range counts. The first target is the
+  default of ` + "`" + `port` + "`" + `. For an app, each of the two fields replaces the other.
+  """
+  ports: [PortMappingInput!]
 }
 
 "A file or a directory that the server stores for a service or a release, and its place in the instance."
@@ -12344,7 +12462,7 @@ input DeployServiceInput {
   memLimitMb: Int = 0
   "The limit of the new instance's own disk without volumes, in MiB, at least 32; 0 (the default) for no limit."
   diskLimitMb: Int = 0
-  "The volumes and host directories to mount into the new instance, at most 16. Volumes outlive the service."
+  "The volumes and host directories to mount into the new instance, at most 128. Volumes outlive the service."
   volumes: [VolumeMountInput!]
   "The labels of the new instance."
   labels: Map
@@ -12373,7 +12491,7 @@ input DeployServiceInput {
   sha256: String = ""
   "The command to run, searched in the service's files first. Absent: the downloaded executable."
   command: [String!]
-  "The environment variables, at most 64 and 32 KiB. No query returns their values."
+  "The environment variables, at most 2,048 and 256 KiB. No query returns their values."
   env: Map
   """
   The user in the instance that runs the command, as a name or number, optionally with ` + "`" + `:GROUP` + "`" + `; empty (the default)
@@ -12385,7 +12503,10 @@ input DeployServiceInput {
   files.
   """
   dir: String = ""
-  "The port of the service in the instance; 0 (the default) for none."
+  """
+  The port of the service in the instance; -1 for none. 0 (the default) is the first target of ` + "`" + `runtime.ports` + "`" + `, else the
+  port of the image, if any.
+  """
   port: Int = 0
   "The port of the node to forward to the service. Absent: none."
   publish: PublishInput
@@ -12428,6 +12549,8 @@ input DeployServiceInput {
 type DeployServicePayload {
   "The service."
   service: Service
+  "The effects of its ports that may be unexpected. Its instance has the warnings about volumes."
+  warnings: [Warning!]!
   "The revision at which the change was committed."
   revision: Int64!
 }
@@ -12438,10 +12561,12 @@ input RegisterServiceInput {
   instanceId: ID!
   "The name of the service, unique in its instance: 1 to 63 letters, digits, dots, hyphens and underscores."
   name: String!
-  "The port of the service in the instance; 0 (the default) for none."
+  "The port of the service in the instance; -1 for none. 0 (the default) is the first target of ` + "`" + `ports` + "`" + `, if any."
   port: Int = 0
   "The port of the node to forward to the service. Absent: none."
   publish: PublishInput
+  "The node ports, instead of ` + "`" + `publish` + "`" + `; as in ` + "`" + `RuntimeInput` + "`" + `."
+  ports: [PortMappingInput!]
   "The health checks, at most 16."
   checks: [CheckInput!]
   "The entries to publish in the discovery feed while the service is stable, at most 8."
@@ -12885,8 +13010,10 @@ type ReleaseSpec {
   stopSignal: String!
   "The port in the instance; 0 for none."
   port: Int!
-  "The port of the node; null for none."
+  "The first port of the node that is forwarded to ` + "`" + `port` + "`" + `; null for none."
   publish: Published
+  "All ports of the node."
+  ports: [PortMapping!]!
   "The health checks."
   checks: [Check!]!
   "The restart policy."
@@ -12968,7 +13095,7 @@ The settings of an app. An absent or null field keeps its value, or has its defa
 the whole earlier one, except for ` + "`" + `env` + "`" + `. See ` + "`" + `DeployServiceInput` + "`" + ` for details of the fields that it has too.
 """
 input DeployAppInput {
-  "The name of the app: a letter, then letters, digits, hyphens and underscores, at most 48."
+  "The name of the app: 1 to 48 letters, digits, hyphens and underscores."
   name: String!
   "The project, with the same form as the name; ` + "`" + `main` + "`" + ` if absent."
   project: String
@@ -13010,7 +13137,7 @@ input DeployAppInput {
   dir: String
   "The signal that asks the process to end."
   stopSignal: String
-  "The port in the instance; default that of the image."
+  "The port in the instance; -1 for none. Default: the first target of ` + "`" + `runtime.ports` + "`" + `, else the port of the image."
   port: Int
   "The port of the node. The replicas on a node share a fixed port; with port 0, each gets its own."
   publish: PublishInput
@@ -13181,7 +13308,7 @@ enum VolumeUse {
 type Warning {
   """
   Identifies the effect: ` + "`" + `VOLUME_SHARED` + "`" + `, ` + "`" + `VOLUME_LEFT_BEHIND` + "`" + `, ` + "`" + `VOLUME_HIDDEN` + "`" + `, ` + "`" + `VOLUME_NOT_MIGRATED` + "`" + `,
-  ` + "`" + `VOLUME_NOT_BACKED_UP` + "`" + ` or ` + "`" + `VOLUME_AT_TMP` + "`" + `. Later versions may add codes.
+  ` + "`" + `VOLUME_NOT_BACKED_UP` + "`" + `, ` + "`" + `VOLUME_AT_TMP` + "`" + ` or ` + "`" + `PORT_TARGET` + "`" + `. Later versions may add codes.
   """
   code: String!
   "The effect, for people."
@@ -16446,6 +16573,8 @@ func (ec *executionContext) childFields_DeployServicePayload(ctx context.Context
 	switch field.Name {
 	case "service":
 		return ec.fieldContext_DeployServicePayload_service(ctx, field)
+	case "warnings":
+		return ec.fieldContext_DeployServicePayload_warnings(ctx, field)
 	case "revision":
 		return ec.fieldContext_DeployServicePayload_revision(ctx, field)
 	}
@@ -17424,6 +17553,24 @@ func (ec *executionContext) childFields_PlannedVolume(ctx context.Context, field
 	return nil, fmt.Errorf("no field named %q was found under type PlannedVolume", field.Name)
 }
 
+func (ec *executionContext) childFields_PortMapping(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+	switch field.Name {
+	case "port":
+		return ec.fieldContext_PortMapping_port(ctx, field)
+	case "target":
+		return ec.fieldContext_PortMapping_target(ctx, field)
+	case "count":
+		return ec.fieldContext_PortMapping_count(ctx, field)
+	case "protocol":
+		return ec.fieldContext_PortMapping_protocol(ctx, field)
+	case "address":
+		return ec.fieldContext_PortMapping_address(ctx, field)
+	case "assigned":
+		return ec.fieldContext_PortMapping_assigned(ctx, field)
+	}
+	return nil, fmt.Errorf("no field named %q was found under type PortMapping", field.Name)
+}
+
 func (ec *executionContext) childFields_Published(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 	switch field.Name {
 	case "port":
@@ -17712,6 +17859,8 @@ func (ec *executionContext) childFields_ReleaseSpec(ctx context.Context, field g
 		return ec.fieldContext_ReleaseSpec_port(ctx, field)
 	case "publish":
 		return ec.fieldContext_ReleaseSpec_publish(ctx, field)
+	case "ports":
+		return ec.fieldContext_ReleaseSpec_ports(ctx, field)
 	case "checks":
 		return ec.fieldContext_ReleaseSpec_checks(ctx, field)
 	case "restart":
@@ -18048,6 +18197,8 @@ func (ec *executionContext) childFields_Runtime(ctx context.Context, field graph
 		return ec.fieldContext_Runtime_dnsSearch(ctx, field)
 	case "dnsOptions":
 		return ec.fieldContext_Runtime_dnsOptions(ctx, field)
+	case "ports":
+		return ec.fieldContext_Runtime_ports(ctx, field)
 	}
 	return nil, fmt.Errorf("no field named %q was found under type Runtime", field.Name)
 }
@@ -18170,6 +18321,8 @@ func (ec *executionContext) childFields_Service(ctx context.Context, field graph
 		return ec.fieldContext_Service_port(ctx, field)
 	case "publish":
 		return ec.fieldContext_Service_publish(ctx, field)
+	case "ports":
+		return ec.fieldContext_Service_ports(ctx, field)
 	case "checks":
 		return ec.fieldContext_Service_checks(ctx, field)
 	case "checkResults":
@@ -21443,7 +21596,6 @@ func (ec *executionContext) _AcceptVolumePayload_volume(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AcceptVolumePayload_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AcceptVolumePayload",
@@ -21476,7 +21628,6 @@ func (ec *executionContext) _AcceptVolumePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AcceptVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AcceptVolumePayload", field, false, false, "Int64")
 }
@@ -21500,7 +21651,6 @@ func (ec *executionContext) _AccessKey_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
 }
@@ -21524,7 +21674,6 @@ func (ec *executionContext) _AccessKey_name(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "String")
 }
@@ -21548,7 +21697,6 @@ func (ec *executionContext) _AccessKey_role(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Role")
 }
@@ -21572,7 +21720,6 @@ func (ec *executionContext) _AccessKey_scope(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_scope(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKey",
@@ -21605,7 +21752,6 @@ func (ec *executionContext) _AccessKey_nodeUid(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_nodeUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
 }
@@ -21629,7 +21775,6 @@ func (ec *executionContext) _AccessKey_parent(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_parent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "ID")
 }
@@ -21653,7 +21798,6 @@ func (ec *executionContext) _AccessKey_status(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, true, true, "KeyStatus")
 }
@@ -21677,7 +21821,6 @@ func (ec *executionContext) _AccessKey_createdAt(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -21701,7 +21844,6 @@ func (ec *executionContext) _AccessKey_createdBy(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_createdBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "String")
 }
@@ -21725,7 +21867,6 @@ func (ec *executionContext) _AccessKey_expiresAt(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -21749,7 +21890,6 @@ func (ec *executionContext) _AccessKey_revokedAt(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_revokedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -21773,7 +21913,6 @@ func (ec *executionContext) _AccessKey_lastUsedAt(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_lastUsedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, true, true, "Time")
 }
@@ -21797,7 +21936,6 @@ func (ec *executionContext) _AccessKey_formerUntil(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_formerUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Time")
 }
@@ -21821,7 +21959,6 @@ func (ec *executionContext) _AccessKey_revision(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKey_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKey", field, false, false, "Int64")
 }
@@ -21845,7 +21982,6 @@ func (ec *executionContext) _AccessKeyConnection_edges(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKeyConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKeyConnection",
@@ -21878,7 +22014,6 @@ func (ec *executionContext) _AccessKeyConnection_pageInfo(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKeyConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKeyConnection",
@@ -21911,7 +22046,6 @@ func (ec *executionContext) _AccessKeyConnection_totalCount(ctx context.Context,
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKeyConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKeyConnection", field, true, false, "Int")
 }
@@ -21935,7 +22069,6 @@ func (ec *executionContext) _AccessKeyEdge_cursor(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKeyEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AccessKeyEdge", field, false, false, "String")
 }
@@ -21959,7 +22092,6 @@ func (ec *executionContext) _AccessKeyEdge_node(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AccessKeyEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AccessKeyEdge",
@@ -21992,7 +22124,6 @@ func (ec *executionContext) _AdoptInstancePayload_instance(ctx context.Context, 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AdoptInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AdoptInstancePayload",
@@ -22025,7 +22156,6 @@ func (ec *executionContext) _AdoptInstancePayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AdoptInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AdoptInstancePayload", field, false, false, "Int64")
 }
@@ -22049,7 +22179,6 @@ func (ec *executionContext) _AgentRequest_id(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AgentRequest_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AgentRequest", field, false, false, "Int64")
 }
@@ -22073,7 +22202,6 @@ func (ec *executionContext) _AgentRequest_log(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AgentRequest_log(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AgentRequest",
@@ -22106,7 +22234,6 @@ func (ec *executionContext) _AgentRequest_check(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AgentRequest_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AgentRequest",
@@ -22139,7 +22266,6 @@ func (ec *executionContext) _AgentRequest_exec(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AgentRequest_exec(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AgentRequest",
@@ -22172,7 +22298,6 @@ func (ec *executionContext) _AnswerAgentRequestPayload_wanted(ctx context.Contex
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AnswerAgentRequestPayload_wanted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AnswerAgentRequestPayload", field, false, false, "Boolean")
 }
@@ -22196,7 +22321,6 @@ func (ec *executionContext) _App_id(ctx context.Context, field graphql.Collected
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "ID")
 }
@@ -22220,7 +22344,6 @@ func (ec *executionContext) _App_project(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_project(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "String")
 }
@@ -22244,7 +22367,6 @@ func (ec *executionContext) _App_name(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "String")
 }
@@ -22268,7 +22390,6 @@ func (ec *executionContext) _App_replicas(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_replicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22292,7 +22413,6 @@ func (ec *executionContext) _App_readyReplicas(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_readyReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22316,7 +22436,6 @@ func (ec *executionContext) _App_updatedReplicas(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_updatedReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22340,7 +22459,6 @@ func (ec *executionContext) _App_waitingReplicas(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_waitingReplicas(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22364,7 +22482,6 @@ func (ec *executionContext) _App_status(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "AppStatus")
 }
@@ -22388,7 +22505,6 @@ func (ec *executionContext) _App_statusReason(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "String")
 }
@@ -22412,7 +22528,6 @@ func (ec *executionContext) _App_desired(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "DesiredStatus")
 }
@@ -22436,7 +22551,6 @@ func (ec *executionContext) _App_paused(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Boolean")
 }
@@ -22460,7 +22574,6 @@ func (ec *executionContext) _App_targetRelease(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_targetRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22484,7 +22597,6 @@ func (ec *executionContext) _App_currentRelease(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_currentRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22508,7 +22620,6 @@ func (ec *executionContext) _App_previousRelease(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_previousRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22532,7 +22643,6 @@ func (ec *executionContext) _App_latestRelease(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_latestRelease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int")
 }
@@ -22556,7 +22666,6 @@ func (ec *executionContext) _App_rollout(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_rollout(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "App",
@@ -22589,7 +22698,6 @@ func (ec *executionContext) _App_backupPolicy(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_backupPolicy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "App",
@@ -22622,7 +22730,6 @@ func (ec *executionContext) _App_volumeRecords(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_volumeRecords(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "App",
@@ -22655,7 +22762,6 @@ func (ec *executionContext) _App_releases(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_releases(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "App",
@@ -22688,7 +22794,6 @@ func (ec *executionContext) _App_services(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "App",
@@ -22721,7 +22826,6 @@ func (ec *executionContext) _App_createdAt(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Time")
 }
@@ -22745,7 +22849,6 @@ func (ec *executionContext) _App_revision(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("App", field, false, false, "Int64")
 }
@@ -22769,7 +22872,6 @@ func (ec *executionContext) _App_why(ctx context.Context, field graphql.Collecte
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_App_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "App",
@@ -22802,7 +22904,6 @@ func (ec *executionContext) _AppChange_type(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "EventType")
 }
@@ -22826,7 +22927,6 @@ func (ec *executionContext) _AppChange_cursor(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, true, false, "Cursor")
 }
@@ -22850,7 +22950,6 @@ func (ec *executionContext) _AppChange_revision(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "Int64")
 }
@@ -22874,7 +22973,6 @@ func (ec *executionContext) _AppChange_at(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "Time")
 }
@@ -22898,7 +22996,6 @@ func (ec *executionContext) _AppChange_kind(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, true, false, "ChangeKind")
 }
@@ -22922,7 +23019,6 @@ func (ec *executionContext) _AppChange_reason(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
 }
@@ -22946,7 +23042,6 @@ func (ec *executionContext) _AppChange_actor(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
 }
@@ -22970,7 +23065,6 @@ func (ec *executionContext) _AppChange_actorKey(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "ID")
 }
@@ -22994,7 +23088,6 @@ func (ec *executionContext) _AppChange_actorAddr(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
 }
@@ -23018,7 +23111,6 @@ func (ec *executionContext) _AppChange_previousStatus(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
 }
@@ -23042,7 +23134,6 @@ func (ec *executionContext) _AppChange_status(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "String")
 }
@@ -23066,7 +23157,6 @@ func (ec *executionContext) _AppChange_left(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppChange", field, false, false, "Boolean")
 }
@@ -23090,7 +23180,6 @@ func (ec *executionContext) _AppChange_app(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppChange_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppChange",
@@ -23123,7 +23212,6 @@ func (ec *executionContext) _AppConnection_edges(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppConnection",
@@ -23156,7 +23244,6 @@ func (ec *executionContext) _AppConnection_pageInfo(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppConnection",
@@ -23189,7 +23276,6 @@ func (ec *executionContext) _AppConnection_totalCount(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppConnection", field, true, false, "Int")
 }
@@ -23213,7 +23299,6 @@ func (ec *executionContext) _AppEdge_cursor(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppEdge", field, false, false, "String")
 }
@@ -23237,7 +23322,6 @@ func (ec *executionContext) _AppEdge_node(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppEdge",
@@ -23270,7 +23354,6 @@ func (ec *executionContext) _AppPlan_creates(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppPlan_creates(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppPlan", field, false, false, "Boolean")
 }
@@ -23294,7 +23377,6 @@ func (ec *executionContext) _AppPlan_release(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppPlan_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AppPlan", field, false, false, "Int")
 }
@@ -23318,7 +23400,6 @@ func (ec *executionContext) _AppPlan_changes(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppPlan_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppPlan",
@@ -23351,7 +23432,6 @@ func (ec *executionContext) _AppPlan_placements(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppPlan_placements(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppPlan",
@@ -23384,7 +23464,6 @@ func (ec *executionContext) _AppPlan_volumes(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppPlan_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppPlan",
@@ -23417,7 +23496,6 @@ func (ec *executionContext) _AppPlan_warnings(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AppPlan_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AppPlan",
@@ -23450,7 +23528,6 @@ func (ec *executionContext) _Assignment_id(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "ID")
 }
@@ -23474,7 +23551,6 @@ func (ec *executionContext) _Assignment_generation(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int64")
 }
@@ -23498,7 +23574,6 @@ func (ec *executionContext) _Assignment_machine(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23522,7 +23597,6 @@ func (ec *executionContext) _Assignment_desired(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "DesiredStatus")
 }
@@ -23546,7 +23620,6 @@ func (ec *executionContext) _Assignment_ended(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_ended(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Boolean")
 }
@@ -23570,7 +23643,6 @@ func (ec *executionContext) _Assignment_name(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23594,7 +23666,6 @@ func (ec *executionContext) _Assignment_baseImage(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_baseImage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23618,7 +23689,6 @@ func (ec *executionContext) _Assignment_imageDigest(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_imageDigest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23642,7 +23712,6 @@ func (ec *executionContext) _Assignment_command(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23666,7 +23735,6 @@ func (ec *executionContext) _Assignment_env(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Map")
 }
@@ -23690,7 +23758,6 @@ func (ec *executionContext) _Assignment_cpuLimit(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int")
 }
@@ -23714,7 +23781,6 @@ func (ec *executionContext) _Assignment_memLimitMb(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int")
 }
@@ -23738,7 +23804,6 @@ func (ec *executionContext) _Assignment_addr(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23762,7 +23827,6 @@ func (ec *executionContext) _Assignment_volumes(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignment",
@@ -23795,7 +23859,6 @@ func (ec *executionContext) _Assignment_diskLimitMb(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_diskLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Int")
 }
@@ -23819,7 +23882,6 @@ func (ec *executionContext) _Assignment_drain(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_drain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Duration")
 }
@@ -23843,7 +23905,6 @@ func (ec *executionContext) _Assignment_services(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignment",
@@ -23876,7 +23937,6 @@ func (ec *executionContext) _Assignment_entrypoint(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23900,7 +23960,6 @@ func (ec *executionContext) _Assignment_idle(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_idle(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Boolean")
 }
@@ -23924,7 +23983,6 @@ func (ec *executionContext) _Assignment_capabilities(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_capabilities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "String")
 }
@@ -23948,7 +24006,6 @@ func (ec *executionContext) _Assignment_lease(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_lease(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignment", field, false, false, "Duration")
 }
@@ -23972,7 +24029,6 @@ func (ec *executionContext) _Assignment_runtime(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignment_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignment",
@@ -24005,7 +24061,6 @@ func (ec *executionContext) _Assignments_epoch(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignments_epoch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
 }
@@ -24029,7 +24084,6 @@ func (ec *executionContext) _Assignments_desiredRevision(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignments_desiredRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "Int64")
 }
@@ -24053,7 +24107,6 @@ func (ec *executionContext) _Assignments_subnet(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignments_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
 }
@@ -24077,7 +24130,6 @@ func (ec *executionContext) _Assignments_instances(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignments_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignments",
@@ -24110,7 +24162,6 @@ func (ec *executionContext) _Assignments_removeVolumes(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignments_removeVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Assignments", field, false, false, "String")
 }
@@ -24134,7 +24185,6 @@ func (ec *executionContext) _Assignments_volumeTasks(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignments_volumeTasks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignments",
@@ -24167,7 +24217,6 @@ func (ec *executionContext) _Assignments_volumes(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Assignments_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Assignments",
@@ -24200,7 +24249,6 @@ func (ec *executionContext) _AuditConnection_edges(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AuditConnection",
@@ -24233,7 +24281,6 @@ func (ec *executionContext) _AuditConnection_pageInfo(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AuditConnection",
@@ -24266,7 +24313,6 @@ func (ec *executionContext) _AuditEdge_cursor(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEdge", field, false, false, "String")
 }
@@ -24290,7 +24336,6 @@ func (ec *executionContext) _AuditEdge_node(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "AuditEdge",
@@ -24323,7 +24368,6 @@ func (ec *executionContext) _AuditEntry_at(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "Time")
 }
@@ -24347,7 +24391,6 @@ func (ec *executionContext) _AuditEntry_key(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "ID")
 }
@@ -24371,7 +24414,6 @@ func (ec *executionContext) _AuditEntry_name(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -24395,7 +24437,6 @@ func (ec *executionContext) _AuditEntry_addr(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -24419,7 +24460,6 @@ func (ec *executionContext) _AuditEntry_action(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -24443,7 +24483,6 @@ func (ec *executionContext) _AuditEntry_target(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -24467,7 +24506,6 @@ func (ec *executionContext) _AuditEntry_outcome(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_outcome(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -24491,7 +24529,6 @@ func (ec *executionContext) _AuditEntry_reason(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "String")
 }
@@ -24515,7 +24552,6 @@ func (ec *executionContext) _AuditEntry_count(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_AuditEntry_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("AuditEntry", field, false, false, "Int")
 }
@@ -24539,7 +24575,6 @@ func (ec *executionContext) _BackUpVolumePayload_job(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_BackUpVolumePayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "BackUpVolumePayload",
@@ -24572,7 +24607,6 @@ func (ec *executionContext) _BackUpVolumePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_BackUpVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackUpVolumePayload", field, false, false, "Int64")
 }
@@ -24596,7 +24630,6 @@ func (ec *executionContext) _Backup_at(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Backup_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "Time")
 }
@@ -24620,7 +24653,6 @@ func (ec *executionContext) _Backup_revision(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Backup_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "Int64")
 }
@@ -24644,7 +24676,6 @@ func (ec *executionContext) _Backup_size(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Backup_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "Int64")
 }
@@ -24668,7 +24699,6 @@ func (ec *executionContext) _Backup_target(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Backup_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Backup", field, false, false, "String")
 }
@@ -24692,7 +24722,6 @@ func (ec *executionContext) _BackupPolicy_every(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_BackupPolicy_every(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
 }
@@ -24716,7 +24745,6 @@ func (ec *executionContext) _BackupPolicy_keep(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_BackupPolicy_keep(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Int")
 }
@@ -24740,7 +24768,6 @@ func (ec *executionContext) _BackupPolicy_keepDays(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_BackupPolicy_keepDays(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Int")
 }
@@ -24764,7 +24791,6 @@ func (ec *executionContext) _BackupPolicy_pause(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_BackupPolicy_pause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
 }
@@ -24788,7 +24814,6 @@ func (ec *executionContext) _BackupPolicy_before(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_BackupPolicy_before(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "String")
 }
@@ -24812,7 +24837,6 @@ func (ec *executionContext) _BackupPolicy_after(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_BackupPolicy_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "String")
 }
@@ -24836,7 +24860,6 @@ func (ec *executionContext) _BackupPolicy_verifyEvery(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_BackupPolicy_verifyEvery(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("BackupPolicy", field, false, false, "Duration")
 }
@@ -24860,7 +24883,6 @@ func (ec *executionContext) _Brake_state(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Brake_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "ConditionStatus")
 }
@@ -24884,7 +24906,6 @@ func (ec *executionContext) _Brake_reason(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Brake_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "String")
 }
@@ -24908,7 +24929,6 @@ func (ec *executionContext) _Brake_since(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Brake_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "Time")
 }
@@ -24932,7 +24952,6 @@ func (ec *executionContext) _Brake_releasesAt(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Brake_releasesAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Brake", field, false, false, "Time")
 }
@@ -24956,7 +24975,6 @@ func (ec *executionContext) _CancelVolumeJobPayload_job(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CancelVolumeJobPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CancelVolumeJobPayload",
@@ -24989,7 +25007,6 @@ func (ec *executionContext) _CancelVolumeJobPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CancelVolumeJobPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CancelVolumeJobPayload", field, false, false, "Int64")
 }
@@ -25013,7 +25030,6 @@ func (ec *executionContext) _Capacity_cpuPercent(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Capacity_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Capacity", field, false, false, "Int")
 }
@@ -25037,7 +25053,6 @@ func (ec *executionContext) _Capacity_memoryMb(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Capacity_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Capacity", field, false, false, "Int")
 }
@@ -25061,7 +25076,6 @@ func (ec *executionContext) _Capacity_instances(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Capacity_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Capacity", field, false, false, "Int")
 }
@@ -25085,7 +25099,6 @@ func (ec *executionContext) _CertificateAuthority_pin(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CertificateAuthority_pin(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "String")
 }
@@ -25109,7 +25122,6 @@ func (ec *executionContext) _CertificateAuthority_notBefore(ctx context.Context,
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CertificateAuthority_notBefore(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Time")
 }
@@ -25133,7 +25145,6 @@ func (ec *executionContext) _CertificateAuthority_notAfter(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CertificateAuthority_notAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Time")
 }
@@ -25157,7 +25168,6 @@ func (ec *executionContext) _CertificateAuthority_issues(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CertificateAuthority_issues(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "Boolean")
 }
@@ -25181,7 +25191,6 @@ func (ec *executionContext) _CertificateAuthority_certificate(ctx context.Contex
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CertificateAuthority_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CertificateAuthority", field, false, false, "String")
 }
@@ -25205,7 +25214,6 @@ func (ec *executionContext) _Change_revision(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Int64")
 }
@@ -25229,7 +25237,6 @@ func (ec *executionContext) _Change_cursor(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, true, false, "Cursor")
 }
@@ -25253,7 +25260,6 @@ func (ec *executionContext) _Change_at(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Time")
 }
@@ -25277,7 +25283,6 @@ func (ec *executionContext) _Change_kind(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "ChangeKind")
 }
@@ -25301,7 +25306,6 @@ func (ec *executionContext) _Change_objectId(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "ID")
 }
@@ -25325,7 +25329,6 @@ func (ec *executionContext) _Change_reason(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -25349,7 +25352,6 @@ func (ec *executionContext) _Change_actor(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -25373,7 +25375,6 @@ func (ec *executionContext) _Change_actorKey(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "ID")
 }
@@ -25397,7 +25398,6 @@ func (ec *executionContext) _Change_actorAddr(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -25421,7 +25421,6 @@ func (ec *executionContext) _Change_previousStatus(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -25445,7 +25444,6 @@ func (ec *executionContext) _Change_status(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "String")
 }
@@ -25469,7 +25467,6 @@ func (ec *executionContext) _Change_previousRevision(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_previousRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Int64")
 }
@@ -25493,7 +25490,6 @@ func (ec *executionContext) _Change_deleted(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_deleted(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, false, false, "Boolean")
 }
@@ -25517,7 +25513,6 @@ func (ec *executionContext) _Change_node(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25550,7 +25545,6 @@ func (ec *executionContext) _Change_instance(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25583,7 +25577,6 @@ func (ec *executionContext) _Change_service(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25616,7 +25609,6 @@ func (ec *executionContext) _Change_condition(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_condition(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25649,7 +25641,6 @@ func (ec *executionContext) _Change_image(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25682,7 +25673,6 @@ func (ec *executionContext) _Change_app(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25715,7 +25705,6 @@ func (ec *executionContext) _Change_release(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Change",
@@ -25748,7 +25737,6 @@ func (ec *executionContext) _Change_objectName(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Change_objectName(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Change", field, true, false, "String")
 }
@@ -25772,7 +25760,6 @@ func (ec *executionContext) _ChangeConnection_edges(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ChangeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ChangeConnection",
@@ -25805,7 +25792,6 @@ func (ec *executionContext) _ChangeConnection_pageInfo(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ChangeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ChangeConnection",
@@ -25838,7 +25824,6 @@ func (ec *executionContext) _ChangeConnection_oldest(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ChangeConnection_oldest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ChangeConnection", field, false, false, "Cursor")
 }
@@ -25862,7 +25847,6 @@ func (ec *executionContext) _ChangeEdge_cursor(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ChangeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ChangeEdge", field, false, false, "Cursor")
 }
@@ -25886,7 +25870,6 @@ func (ec *executionContext) _ChangeEdge_node(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ChangeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ChangeEdge",
@@ -25919,7 +25902,6 @@ func (ec *executionContext) _Check_name(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -25943,7 +25925,6 @@ func (ec *executionContext) _Check_kind(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "CheckKind")
 }
@@ -25967,7 +25948,6 @@ func (ec *executionContext) _Check_command(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -25991,7 +25971,6 @@ func (ec *executionContext) _Check_port(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -26015,7 +25994,6 @@ func (ec *executionContext) _Check_path(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -26039,7 +26017,6 @@ func (ec *executionContext) _Check_tls(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_tls(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Boolean")
 }
@@ -26063,7 +26040,6 @@ func (ec *executionContext) _Check_skipVerify(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_skipVerify(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Boolean")
 }
@@ -26087,7 +26063,6 @@ func (ec *executionContext) _Check_status(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -26111,7 +26086,6 @@ func (ec *executionContext) _Check_body(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_body(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "String")
 }
@@ -26135,7 +26109,6 @@ func (ec *executionContext) _Check_interval(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_interval(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -26159,7 +26132,6 @@ func (ec *executionContext) _Check_timeout(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_timeout(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -26183,7 +26155,6 @@ func (ec *executionContext) _Check_tries(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_tries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -26207,7 +26178,6 @@ func (ec *executionContext) _Check_pause(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_pause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -26231,7 +26201,6 @@ func (ec *executionContext) _Check_initialDelay(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_initialDelay(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -26255,7 +26224,6 @@ func (ec *executionContext) _Check_failAfter(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_failAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -26279,7 +26247,6 @@ func (ec *executionContext) _Check_passAfter(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_passAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Int")
 }
@@ -26303,7 +26270,6 @@ func (ec *executionContext) _Check_startPeriod(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Check_startPeriod(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Check", field, false, false, "Duration")
 }
@@ -26327,7 +26293,6 @@ func (ec *executionContext) _CheckRequest_service(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckRequest_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "ID")
 }
@@ -26351,7 +26316,6 @@ func (ec *executionContext) _CheckRequest_check(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckRequest_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "String")
 }
@@ -26375,7 +26339,6 @@ func (ec *executionContext) _CheckRequest_status(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckRequest_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "CheckStatus")
 }
@@ -26399,7 +26362,6 @@ func (ec *executionContext) _CheckRequest_output(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckRequest_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckRequest", field, false, false, "String")
 }
@@ -26423,7 +26385,6 @@ func (ec *executionContext) _CheckResult_name(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckResult_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "String")
 }
@@ -26447,7 +26408,6 @@ func (ec *executionContext) _CheckResult_status(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckResult_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "CheckStatus")
 }
@@ -26471,7 +26431,6 @@ func (ec *executionContext) _CheckResult_since(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckResult_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "Time")
 }
@@ -26495,7 +26454,6 @@ func (ec *executionContext) _CheckResult_output(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckResult_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "String")
 }
@@ -26519,7 +26477,6 @@ func (ec *executionContext) _CheckResult_at(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CheckResult_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CheckResult", field, false, false, "Time")
 }
@@ -26543,7 +26500,6 @@ func (ec *executionContext) _ClusterHealth_status(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ClusterHealth", field, false, false, "HealthStatus")
 }
@@ -26567,7 +26523,6 @@ func (ec *executionContext) _ClusterHealth_degradedBecause(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_degradedBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26600,7 +26555,6 @@ func (ec *executionContext) _ClusterHealth_nodes(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26633,7 +26587,6 @@ func (ec *executionContext) _ClusterHealth_instances(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26666,7 +26619,6 @@ func (ec *executionContext) _ClusterHealth_conditions(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_conditions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26699,7 +26651,6 @@ func (ec *executionContext) _ClusterHealth_nodeConditions(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_nodeConditions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26732,7 +26683,6 @@ func (ec *executionContext) _ClusterHealth_brake(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_brake(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26765,7 +26715,6 @@ func (ec *executionContext) _ClusterHealth_revision(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ClusterHealth", field, false, false, "Int64")
 }
@@ -26789,7 +26738,6 @@ func (ec *executionContext) _ClusterHealth_lastBackup(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_lastBackup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26822,7 +26770,6 @@ func (ec *executionContext) _ClusterHealth_why(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ClusterHealth_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ClusterHealth",
@@ -26855,7 +26802,6 @@ func (ec *executionContext) _Condition_name(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Condition_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "ConditionName")
 }
@@ -26879,7 +26825,6 @@ func (ec *executionContext) _Condition_status(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Condition_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "ConditionStatus")
 }
@@ -26903,7 +26848,6 @@ func (ec *executionContext) _Condition_reason(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Condition_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "String")
 }
@@ -26927,7 +26871,6 @@ func (ec *executionContext) _Condition_since(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Condition_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "Time")
 }
@@ -26951,7 +26894,6 @@ func (ec *executionContext) _Condition_until(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Condition_until(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Condition", field, false, false, "Time")
 }
@@ -26975,7 +26917,6 @@ func (ec *executionContext) _CordonNodePayload_node(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CordonNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CordonNodePayload",
@@ -27008,7 +26949,6 @@ func (ec *executionContext) _CordonNodePayload_revision(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CordonNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CordonNodePayload", field, false, false, "Int64")
 }
@@ -27032,7 +26972,6 @@ func (ec *executionContext) _CreateAccessKeyPayload_accessKey(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CreateAccessKeyPayload",
@@ -27065,7 +27004,6 @@ func (ec *executionContext) _CreateAccessKeyPayload_text(ctx context.Context, fi
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateAccessKeyPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateAccessKeyPayload", field, false, false, "String")
 }
@@ -27089,7 +27027,6 @@ func (ec *executionContext) _CreateAccessKeyPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateAccessKeyPayload", field, false, false, "Int64")
 }
@@ -27113,7 +27050,6 @@ func (ec *executionContext) _CreateJoinTokenPayload_joinToken(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateJoinTokenPayload_joinToken(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "CreateJoinTokenPayload",
@@ -27146,7 +27082,6 @@ func (ec *executionContext) _CreateJoinTokenPayload_text(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateJoinTokenPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateJoinTokenPayload", field, false, false, "String")
 }
@@ -27170,7 +27105,6 @@ func (ec *executionContext) _CreateJoinTokenPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateJoinTokenPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateJoinTokenPayload", field, false, false, "Int64")
 }
@@ -27194,7 +27128,6 @@ func (ec *executionContext) _CreateSignInPayload_path(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateSignInPayload_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "String")
 }
@@ -27218,7 +27151,6 @@ func (ec *executionContext) _CreateSignInPayload_expiresAt(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateSignInPayload_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "Time")
 }
@@ -27242,7 +27174,6 @@ func (ec *executionContext) _CreateSignInPayload_consolePath(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_CreateSignInPayload_consolePath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("CreateSignInPayload", field, false, false, "String")
 }
@@ -27266,7 +27197,6 @@ func (ec *executionContext) _DegradedReason_code(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DegradedReason_code(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "String")
 }
@@ -27290,7 +27220,6 @@ func (ec *executionContext) _DegradedReason_objects(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DegradedReason_objects(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "ID")
 }
@@ -27314,7 +27243,6 @@ func (ec *executionContext) _DegradedReason_count(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DegradedReason_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "Int")
 }
@@ -27338,7 +27266,6 @@ func (ec *executionContext) _DegradedReason_message(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DegradedReason_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DegradedReason", field, false, false, "String")
 }
@@ -27362,7 +27289,6 @@ func (ec *executionContext) _DeployAppPayload_app(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeployAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployAppPayload",
@@ -27395,7 +27321,6 @@ func (ec *executionContext) _DeployAppPayload_release(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeployAppPayload_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployAppPayload",
@@ -27428,7 +27353,6 @@ func (ec *executionContext) _DeployAppPayload_changes(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeployAppPayload_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployAppPayload",
@@ -27461,7 +27385,6 @@ func (ec *executionContext) _DeployAppPayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeployAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DeployAppPayload", field, false, false, "Int64")
 }
@@ -27485,7 +27408,6 @@ func (ec *executionContext) _DeployAppPayload_volumes(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeployAppPayload_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployAppPayload",
@@ -27518,7 +27440,6 @@ func (ec *executionContext) _DeployAppPayload_warnings(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeployAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployAppPayload",
@@ -27551,7 +27472,6 @@ func (ec *executionContext) _DeployServicePayload_service(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeployServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeployServicePayload",
@@ -27560,6 +27480,38 @@ func (ec *executionContext) fieldContext_DeployServicePayload_service(_ context.
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_Service(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _DeployServicePayload_warnings(ctx context.Context, field graphql.CollectedField, obj *DeployServicePayload) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_DeployServicePayload_warnings(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Warnings, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []*model.Warning) graphql.Marshaler {
+			return ec.marshalNWarning2ᚕᚖgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐWarningᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_DeployServicePayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "DeployServicePayload",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_Warning(ctx, field)
 		},
 	}
 	return fc, nil
@@ -27584,7 +27536,6 @@ func (ec *executionContext) _DeployServicePayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeployServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DeployServicePayload", field, false, false, "Int64")
 }
@@ -27608,7 +27559,6 @@ func (ec *executionContext) _DeregisterPayload_registration(ctx context.Context,
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeregisterPayload_registration(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DeregisterPayload",
@@ -27641,7 +27591,6 @@ func (ec *executionContext) _DeregisterPayload_revision(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DeregisterPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DeregisterPayload", field, false, false, "Int64")
 }
@@ -27665,7 +27614,6 @@ func (ec *executionContext) _Difference_kind(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Difference_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Difference", field, false, false, "DifferenceKind")
 }
@@ -27689,7 +27637,6 @@ func (ec *executionContext) _Difference_before(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Difference_before(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Difference",
@@ -27722,7 +27669,6 @@ func (ec *executionContext) _Difference_after(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Difference_after(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Difference",
@@ -27755,7 +27701,6 @@ func (ec *executionContext) _Difference_fields(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Difference_fields(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Difference",
@@ -27788,7 +27733,6 @@ func (ec *executionContext) _DifferenceConnection_edges(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DifferenceConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DifferenceConnection",
@@ -27821,7 +27765,6 @@ func (ec *executionContext) _DifferenceConnection_pageInfo(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DifferenceConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DifferenceConnection",
@@ -27854,7 +27797,6 @@ func (ec *executionContext) _DifferenceConnection_totalCount(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DifferenceConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DifferenceConnection", field, false, false, "Int")
 }
@@ -27878,7 +27820,6 @@ func (ec *executionContext) _DifferenceEdge_cursor(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DifferenceEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DifferenceEdge", field, false, false, "String")
 }
@@ -27902,7 +27843,6 @@ func (ec *executionContext) _DifferenceEdge_node(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DifferenceEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DifferenceEdge",
@@ -27935,7 +27875,6 @@ func (ec *executionContext) _Drain_since(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Drain_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
 }
@@ -27959,7 +27898,6 @@ func (ec *executionContext) _Drain_deadline(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Drain_deadline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
 }
@@ -27983,7 +27921,6 @@ func (ec *executionContext) _Drain_stopping(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Drain_stopping(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Boolean")
 }
@@ -28007,7 +27944,6 @@ func (ec *executionContext) _Drain_done(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Drain_done(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Time")
 }
@@ -28031,7 +27967,6 @@ func (ec *executionContext) _Drain_removes(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Drain_removes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Drain", field, false, false, "Boolean")
 }
@@ -28055,7 +27990,6 @@ func (ec *executionContext) _DrainNodePayload_node(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_DrainNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "DrainNodePayload",
@@ -28088,7 +28022,6 @@ func (ec *executionContext) _DrainNodePayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_DrainNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("DrainNodePayload", field, false, false, "Int64")
 }
@@ -28112,7 +28045,6 @@ func (ec *executionContext) _Evidence_reason(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Evidence_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "String")
 }
@@ -28136,7 +28068,6 @@ func (ec *executionContext) _Evidence_lastBeat(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Evidence_lastBeat(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Time")
 }
@@ -28160,7 +28091,6 @@ func (ec *executionContext) _Evidence_silence(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Evidence_silence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Duration")
 }
@@ -28184,7 +28114,6 @@ func (ec *executionContext) _Evidence_missedBeats(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Evidence_missedBeats(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Int")
 }
@@ -28208,7 +28137,6 @@ func (ec *executionContext) _Evidence_clockSkew(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Evidence_clockSkew(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Duration")
 }
@@ -28232,7 +28160,6 @@ func (ec *executionContext) _Evidence_exitCode(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Evidence_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Evidence", field, false, false, "Int")
 }
@@ -28256,7 +28183,6 @@ func (ec *executionContext) _ExecRequest_session(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_session(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "ID")
 }
@@ -28280,7 +28206,6 @@ func (ec *executionContext) _ExecRequest_machine(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -28304,7 +28229,6 @@ func (ec *executionContext) _ExecRequest_command(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -28328,7 +28252,6 @@ func (ec *executionContext) _ExecRequest_env(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Map")
 }
@@ -28352,7 +28275,6 @@ func (ec *executionContext) _ExecRequest_user(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -28376,7 +28298,6 @@ func (ec *executionContext) _ExecRequest_dir(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "String")
 }
@@ -28400,7 +28321,6 @@ func (ec *executionContext) _ExecRequest_terminal(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_terminal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Boolean")
 }
@@ -28424,7 +28344,6 @@ func (ec *executionContext) _ExecRequest_rows(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_rows(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Int")
 }
@@ -28448,7 +28367,6 @@ func (ec *executionContext) _ExecRequest_columns(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_columns(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Int")
 }
@@ -28472,7 +28390,6 @@ func (ec *executionContext) _ExecRequest_tools(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ExecRequest_tools(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ExecRequest", field, false, false, "Boolean")
 }
@@ -28496,7 +28413,6 @@ func (ec *executionContext) _FeedFinding_subject(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_FeedFinding_subject(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FeedFinding", field, false, false, "String")
 }
@@ -28520,7 +28436,6 @@ func (ec *executionContext) _FeedFinding_damage(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_FeedFinding_damage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FeedFinding", field, false, false, "String")
 }
@@ -28544,7 +28459,6 @@ func (ec *executionContext) _FieldChange_field(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_FieldChange_field(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FieldChange", field, false, false, "String")
 }
@@ -28568,7 +28482,6 @@ func (ec *executionContext) _FieldChange_from(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_FieldChange_from(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FieldChange", field, false, false, "String")
 }
@@ -28592,7 +28505,6 @@ func (ec *executionContext) _FieldChange_to(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_FieldChange_to(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FieldChange", field, false, false, "String")
 }
@@ -28616,7 +28528,6 @@ func (ec *executionContext) _FileMount_path(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_FileMount_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
 }
@@ -28640,7 +28551,6 @@ func (ec *executionContext) _FileMount_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_FileMount_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
 }
@@ -28664,7 +28574,6 @@ func (ec *executionContext) _FileMount_writable(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_FileMount_writable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "Boolean")
 }
@@ -28688,7 +28597,6 @@ func (ec *executionContext) _FileMount_uid(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_FileMount_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "Int")
 }
@@ -28712,7 +28620,6 @@ func (ec *executionContext) _FileMount_gid(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_FileMount_gid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "Int")
 }
@@ -28736,7 +28643,6 @@ func (ec *executionContext) _FileMount_mode(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_FileMount_mode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("FileMount", field, false, false, "String")
 }
@@ -28760,7 +28666,6 @@ func (ec *executionContext) _ForgetNodePayload_node(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ForgetNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ForgetNodePayload",
@@ -28793,7 +28698,6 @@ func (ec *executionContext) _ForgetNodePayload_revision(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ForgetNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ForgetNodePayload", field, false, false, "Int64")
 }
@@ -28817,7 +28721,6 @@ func (ec *executionContext) _HealthChange_type(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "EventType")
 }
@@ -28841,7 +28744,6 @@ func (ec *executionContext) _HealthChange_cursor(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, true, false, "Cursor")
 }
@@ -28865,7 +28767,6 @@ func (ec *executionContext) _HealthChange_revision(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "Int64")
 }
@@ -28889,7 +28790,6 @@ func (ec *executionContext) _HealthChange_at(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "Time")
 }
@@ -28913,7 +28813,6 @@ func (ec *executionContext) _HealthChange_kind(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, true, false, "ChangeKind")
 }
@@ -28937,7 +28836,6 @@ func (ec *executionContext) _HealthChange_objectId(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_objectId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "ID")
 }
@@ -28961,7 +28859,6 @@ func (ec *executionContext) _HealthChange_reason(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -28985,7 +28882,6 @@ func (ec *executionContext) _HealthChange_actor(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -29009,7 +28905,6 @@ func (ec *executionContext) _HealthChange_actorKey(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "ID")
 }
@@ -29033,7 +28928,6 @@ func (ec *executionContext) _HealthChange_actorAddr(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -29057,7 +28951,6 @@ func (ec *executionContext) _HealthChange_previousStatus(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -29081,7 +28974,6 @@ func (ec *executionContext) _HealthChange_status(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "String")
 }
@@ -29105,7 +28997,6 @@ func (ec *executionContext) _HealthChange_left(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HealthChange", field, false, false, "Boolean")
 }
@@ -29129,7 +29020,6 @@ func (ec *executionContext) _HealthChange_node(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -29162,7 +29052,6 @@ func (ec *executionContext) _HealthChange_instance(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -29195,7 +29084,6 @@ func (ec *executionContext) _HealthChange_service(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -29228,7 +29116,6 @@ func (ec *executionContext) _HealthChange_condition(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_condition(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -29261,7 +29148,6 @@ func (ec *executionContext) _HealthChange_app(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_HealthChange_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "HealthChange",
@@ -29294,7 +29180,6 @@ func (ec *executionContext) _HeartbeatPayload_nextBeatIn(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HeartbeatPayload_nextBeatIn(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "Duration")
 }
@@ -29318,7 +29203,6 @@ func (ec *executionContext) _HeartbeatPayload_epoch(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HeartbeatPayload_epoch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "String")
 }
@@ -29342,7 +29226,6 @@ func (ec *executionContext) _HeartbeatPayload_desiredRevision(ctx context.Contex
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HeartbeatPayload_desiredRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "Int64")
 }
@@ -29366,7 +29249,6 @@ func (ec *executionContext) _HeartbeatPayload_reportSequence(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HeartbeatPayload_reportSequence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "Int64")
 }
@@ -29390,7 +29272,6 @@ func (ec *executionContext) _HeartbeatPayload_peers(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_HeartbeatPayload_peers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("HeartbeatPayload", field, false, false, "String")
 }
@@ -29414,7 +29295,6 @@ func (ec *executionContext) _Image_name(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
 }
@@ -29438,7 +29318,6 @@ func (ec *executionContext) _Image_digest(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
 }
@@ -29462,7 +29341,6 @@ func (ec *executionContext) _Image_size(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
 }
@@ -29486,7 +29364,6 @@ func (ec *executionContext) _Image_sharedSize(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_sharedSize(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, true, true, "Int64")
 }
@@ -29510,7 +29387,6 @@ func (ec *executionContext) _Image_oci(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_oci(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Image",
@@ -29543,7 +29419,6 @@ func (ec *executionContext) _Image_unpackedSize(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_unpackedSize(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
 }
@@ -29567,7 +29442,6 @@ func (ec *executionContext) _Image_entries(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_entries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int")
 }
@@ -29591,7 +29465,6 @@ func (ec *executionContext) _Image_boot(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_boot(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Boolean")
 }
@@ -29615,7 +29488,6 @@ func (ec *executionContext) _Image_source(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_source(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "String")
 }
@@ -29639,7 +29511,6 @@ func (ec *executionContext) _Image_importedAt(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_importedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Time")
 }
@@ -29663,7 +29534,6 @@ func (ec *executionContext) _Image_revision(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Image_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Image", field, false, false, "Int64")
 }
@@ -29687,7 +29557,6 @@ func (ec *executionContext) _ImageConfig_entrypoint(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConfig_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29711,7 +29580,6 @@ func (ec *executionContext) _ImageConfig_command(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConfig_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29735,7 +29603,6 @@ func (ec *executionContext) _ImageConfig_envNames(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConfig_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29759,7 +29626,6 @@ func (ec *executionContext) _ImageConfig_user(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConfig_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29783,7 +29649,6 @@ func (ec *executionContext) _ImageConfig_dir(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConfig_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29807,7 +29672,6 @@ func (ec *executionContext) _ImageConfig_stopSignal(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConfig_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29831,7 +29695,6 @@ func (ec *executionContext) _ImageConfig_ports(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConfig_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConfig",
@@ -29864,7 +29727,6 @@ func (ec *executionContext) _ImageConfig_volumes(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConfig_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "String")
 }
@@ -29888,7 +29750,6 @@ func (ec *executionContext) _ImageConfig_labels(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConfig_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConfig", field, false, false, "Map")
 }
@@ -29912,7 +29773,6 @@ func (ec *executionContext) _ImageConfig_check(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConfig_check(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConfig",
@@ -29945,7 +29805,6 @@ func (ec *executionContext) _ImageConnection_edges(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConnection",
@@ -29978,7 +29837,6 @@ func (ec *executionContext) _ImageConnection_pageInfo(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageConnection",
@@ -30011,7 +29869,6 @@ func (ec *executionContext) _ImageConnection_totalCount(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageConnection", field, true, false, "Int")
 }
@@ -30035,7 +29892,6 @@ func (ec *executionContext) _ImageEdge_cursor(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageEdge", field, false, false, "String")
 }
@@ -30059,7 +29915,6 @@ func (ec *executionContext) _ImageEdge_node(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImageEdge",
@@ -30092,7 +29947,6 @@ func (ec *executionContext) _ImageLayer_digest(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageLayer_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageLayer", field, false, false, "String")
 }
@@ -30116,7 +29970,6 @@ func (ec *executionContext) _ImageLayer_size(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageLayer_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageLayer", field, false, false, "Int64")
 }
@@ -30140,7 +29993,6 @@ func (ec *executionContext) _ImagePort_port(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImagePort_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePort", field, false, false, "Int")
 }
@@ -30164,7 +30016,6 @@ func (ec *executionContext) _ImagePort_protocol(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImagePort_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePort", field, false, false, "PortProtocol")
 }
@@ -30188,7 +30039,6 @@ func (ec *executionContext) _ImagePull_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImagePull_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
 }
@@ -30212,7 +30062,6 @@ func (ec *executionContext) _ImagePull_reference(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImagePull_reference(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
 }
@@ -30236,7 +30085,6 @@ func (ec *executionContext) _ImagePull_bytes(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImagePull_bytes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "Int64")
 }
@@ -30260,7 +30108,6 @@ func (ec *executionContext) _ImagePull_total(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImagePull_total(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "Int64")
 }
@@ -30284,7 +30131,6 @@ func (ec *executionContext) _ImagePull_problem(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImagePull_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImagePull", field, false, false, "String")
 }
@@ -30308,7 +30154,6 @@ func (ec *executionContext) _ImagePull_image(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImagePull_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ImagePull",
@@ -30341,7 +30186,6 @@ func (ec *executionContext) _ImageTag_digest(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageTag_digest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageTag", field, false, false, "String")
 }
@@ -30365,7 +30209,6 @@ func (ec *executionContext) _ImageTag_problem(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ImageTag_problem(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ImageTag", field, false, false, "String")
 }
@@ -30389,7 +30232,6 @@ func (ec *executionContext) _Instance_id(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "ID")
 }
@@ -30413,7 +30255,6 @@ func (ec *executionContext) _Instance_name(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30437,7 +30278,6 @@ func (ec *executionContext) _Instance_node(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -30470,7 +30310,6 @@ func (ec *executionContext) _Instance_type(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "InstanceType")
 }
@@ -30494,7 +30333,6 @@ func (ec *executionContext) _Instance_cpuLimit(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -30518,7 +30356,6 @@ func (ec *executionContext) _Instance_memLimitMb(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -30542,7 +30379,6 @@ func (ec *executionContext) _Instance_baseImage(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_baseImage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30566,7 +30402,6 @@ func (ec *executionContext) _Instance_imageDigest(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_imageDigest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30590,7 +30425,6 @@ func (ec *executionContext) _Instance_entrypoint(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_entrypoint(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30614,7 +30448,6 @@ func (ec *executionContext) _Instance_capabilities(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_capabilities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, true, false, "String")
 }
@@ -30638,7 +30471,6 @@ func (ec *executionContext) _Instance_command(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30662,7 +30494,6 @@ func (ec *executionContext) _Instance_envNames(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30686,7 +30517,6 @@ func (ec *executionContext) _Instance_labels(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Map")
 }
@@ -30710,7 +30540,6 @@ func (ec *executionContext) _Instance_nodeSelector(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_nodeSelector(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Map")
 }
@@ -30734,7 +30563,6 @@ func (ec *executionContext) _Instance_volumes(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -30767,7 +30595,6 @@ func (ec *executionContext) _Instance_diskLimitMb(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_diskLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -30791,7 +30618,6 @@ func (ec *executionContext) _Instance_status(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "InstanceStatus")
 }
@@ -30815,7 +30641,6 @@ func (ec *executionContext) _Instance_statusReason(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30839,7 +30664,6 @@ func (ec *executionContext) _Instance_unhealthyBecause(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_unhealthyBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -30873,7 +30697,6 @@ func (ec *executionContext) _Instance_pendingBecause(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_pendingBecause(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -30917,7 +30740,6 @@ func (ec *executionContext) _Instance_desired(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "DesiredStatus")
 }
@@ -30941,7 +30763,6 @@ func (ec *executionContext) _Instance_generation(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int64")
 }
@@ -30965,7 +30786,6 @@ func (ec *executionContext) _Instance_machine(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -30989,7 +30809,6 @@ func (ec *executionContext) _Instance_addr(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -31013,7 +30832,6 @@ func (ec *executionContext) _Instance_pid(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_pid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -31037,7 +30855,6 @@ func (ec *executionContext) _Instance_exitCode(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int")
 }
@@ -31061,7 +30878,6 @@ func (ec *executionContext) _Instance_output(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "String")
 }
@@ -31085,7 +30901,6 @@ func (ec *executionContext) _Instance_usage(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_usage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -31118,7 +30933,6 @@ func (ec *executionContext) _Instance_createdAt(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -31142,7 +30956,6 @@ func (ec *executionContext) _Instance_startedAt(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -31166,7 +30979,6 @@ func (ec *executionContext) _Instance_endedAt(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -31190,7 +31002,6 @@ func (ec *executionContext) _Instance_terminatedAt(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_terminatedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -31214,7 +31025,6 @@ func (ec *executionContext) _Instance_queueDeadline(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_queueDeadline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -31238,7 +31048,6 @@ func (ec *executionContext) _Instance_drainUntil(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_drainUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Time")
 }
@@ -31262,7 +31071,6 @@ func (ec *executionContext) _Instance_revision(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Instance", field, false, false, "Int64")
 }
@@ -31287,7 +31095,6 @@ func (ec *executionContext) _Instance_changes(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -31331,7 +31138,6 @@ func (ec *executionContext) _Instance_why(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -31364,7 +31170,6 @@ func (ec *executionContext) _Instance_warnings(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Instance_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Instance",
@@ -31397,7 +31202,6 @@ func (ec *executionContext) _InstanceChange_type(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "EventType")
 }
@@ -31421,7 +31225,6 @@ func (ec *executionContext) _InstanceChange_cursor(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, true, false, "Cursor")
 }
@@ -31445,7 +31248,6 @@ func (ec *executionContext) _InstanceChange_revision(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "Int64")
 }
@@ -31469,7 +31271,6 @@ func (ec *executionContext) _InstanceChange_at(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "Time")
 }
@@ -31493,7 +31294,6 @@ func (ec *executionContext) _InstanceChange_kind(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, true, false, "ChangeKind")
 }
@@ -31517,7 +31317,6 @@ func (ec *executionContext) _InstanceChange_reason(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -31541,7 +31340,6 @@ func (ec *executionContext) _InstanceChange_actor(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -31565,7 +31363,6 @@ func (ec *executionContext) _InstanceChange_actorKey(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "ID")
 }
@@ -31589,7 +31386,6 @@ func (ec *executionContext) _InstanceChange_actorAddr(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -31613,7 +31409,6 @@ func (ec *executionContext) _InstanceChange_previousStatus(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -31637,7 +31432,6 @@ func (ec *executionContext) _InstanceChange_status(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "String")
 }
@@ -31661,7 +31455,6 @@ func (ec *executionContext) _InstanceChange_left(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceChange", field, false, false, "Boolean")
 }
@@ -31685,7 +31478,6 @@ func (ec *executionContext) _InstanceChange_instance(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceChange_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceChange",
@@ -31718,7 +31510,6 @@ func (ec *executionContext) _InstanceConnection_edges(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceConnection",
@@ -31751,7 +31542,6 @@ func (ec *executionContext) _InstanceConnection_pageInfo(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceConnection",
@@ -31784,7 +31574,6 @@ func (ec *executionContext) _InstanceConnection_totalCount(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceConnection", field, true, false, "Int")
 }
@@ -31808,7 +31597,6 @@ func (ec *executionContext) _InstanceEdge_cursor(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceEdge", field, false, false, "String")
 }
@@ -31832,7 +31620,6 @@ func (ec *executionContext) _InstanceEdge_node(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "InstanceEdge",
@@ -31865,7 +31652,6 @@ func (ec *executionContext) _InstanceTypeInfo_type(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceTypeInfo_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "InstanceType")
 }
@@ -31889,7 +31675,6 @@ func (ec *executionContext) _InstanceTypeInfo_cpuLimit(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceTypeInfo_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "Int")
 }
@@ -31913,7 +31698,6 @@ func (ec *executionContext) _InstanceTypeInfo_memLimitMb(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_InstanceTypeInfo_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("InstanceTypeInfo", field, false, false, "Int")
 }
@@ -31937,7 +31721,6 @@ func (ec *executionContext) _JobVolume_name(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JobVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
@@ -31961,7 +31744,6 @@ func (ec *executionContext) _JobVolume_backup(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JobVolume_backup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
@@ -31985,7 +31767,6 @@ func (ec *executionContext) _JobVolume_dataAt(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_JobVolume_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "Time")
 }
@@ -32009,7 +31790,6 @@ func (ec *executionContext) _JobVolume_as(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JobVolume_as(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
@@ -32033,7 +31813,6 @@ func (ec *executionContext) _JobVolume_keptAs(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JobVolume_keptAs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
@@ -32057,7 +31836,6 @@ func (ec *executionContext) _JobVolume_temporary(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JobVolume_temporary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
@@ -32081,7 +31859,6 @@ func (ec *executionContext) _JobVolume_volumeId(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JobVolume_volumeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JobVolume", field, false, false, "String")
 }
@@ -32105,7 +31882,6 @@ func (ec *executionContext) _JoinNodePayload_nodeUid(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinNodePayload_nodeUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "ID")
 }
@@ -32129,7 +31905,6 @@ func (ec *executionContext) _JoinNodePayload_key(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinNodePayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "String")
 }
@@ -32153,7 +31928,6 @@ func (ec *executionContext) _JoinNodePayload_certificate(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinNodePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "String")
 }
@@ -32177,7 +31951,6 @@ func (ec *executionContext) _JoinNodePayload_ca(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinNodePayload_ca(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "String")
 }
@@ -32201,7 +31974,6 @@ func (ec *executionContext) _JoinNodePayload_revision(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinNodePayload", field, false, false, "Int64")
 }
@@ -32225,7 +31997,6 @@ func (ec *executionContext) _JoinToken_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "ID")
 }
@@ -32249,7 +32020,6 @@ func (ec *executionContext) _JoinToken_role(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, true, true, "NodeRole")
 }
@@ -32273,7 +32043,6 @@ func (ec *executionContext) _JoinToken_labels(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Map")
 }
@@ -32297,7 +32066,6 @@ func (ec *executionContext) _JoinToken_server(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_server(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Boolean")
 }
@@ -32321,7 +32089,6 @@ func (ec *executionContext) _JoinToken_uses(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_uses(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Int")
 }
@@ -32345,7 +32112,6 @@ func (ec *executionContext) _JoinToken_used(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_used(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "JoinToken",
@@ -32378,7 +32144,6 @@ func (ec *executionContext) _JoinToken_createdAt(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Time")
 }
@@ -32402,7 +32167,6 @@ func (ec *executionContext) _JoinToken_createdBy(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_createdBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "String")
 }
@@ -32426,7 +32190,6 @@ func (ec *executionContext) _JoinToken_expiresAt(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_JoinToken_expiresAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("JoinToken", field, false, false, "Time")
 }
@@ -32450,7 +32213,6 @@ func (ec *executionContext) _KeptVolume_name(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_KeptVolume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeptVolume", field, false, false, "String")
 }
@@ -32474,7 +32236,6 @@ func (ec *executionContext) _KeptVolume_node(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_KeptVolume_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeptVolume", field, false, false, "ID")
 }
@@ -32498,7 +32259,6 @@ func (ec *executionContext) _KeyScope_nodes(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_KeyScope_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
 }
@@ -32522,7 +32282,6 @@ func (ec *executionContext) _KeyScope_clusters(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_KeyScope_clusters(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
 }
@@ -32546,7 +32305,6 @@ func (ec *executionContext) _KeyScope_services(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_KeyScope_services(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("KeyScope", field, false, false, "String")
 }
@@ -32570,7 +32328,6 @@ func (ec *executionContext) _LabelInstancePayload_instance(ctx context.Context, 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_LabelInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LabelInstancePayload",
@@ -32603,7 +32360,6 @@ func (ec *executionContext) _LabelInstancePayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LabelInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LabelInstancePayload", field, false, false, "Int64")
 }
@@ -32627,7 +32383,6 @@ func (ec *executionContext) _LabelNodePayload_node(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_LabelNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LabelNodePayload",
@@ -32660,7 +32415,6 @@ func (ec *executionContext) _LabelNodePayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LabelNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LabelNodePayload", field, false, false, "Int64")
 }
@@ -32684,7 +32438,6 @@ func (ec *executionContext) _LaunchInstancePayload_instance(ctx context.Context,
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_LaunchInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LaunchInstancePayload",
@@ -32717,7 +32470,6 @@ func (ec *executionContext) _LaunchInstancePayload_revision(ctx context.Context,
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LaunchInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LaunchInstancePayload", field, false, false, "Int64")
 }
@@ -32741,7 +32493,6 @@ func (ec *executionContext) _LogPiece_text(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "String")
 }
@@ -32765,7 +32516,6 @@ func (ec *executionContext) _LogPiece_place(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_place(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "String")
 }
@@ -32789,7 +32539,6 @@ func (ec *executionContext) _LogPiece_generation(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Int64")
 }
@@ -32813,7 +32562,6 @@ func (ec *executionContext) _LogPiece_offset(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_offset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Int64")
 }
@@ -32837,7 +32585,6 @@ func (ec *executionContext) _LogPiece_skipped(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_skipped(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Int64")
 }
@@ -32861,7 +32608,6 @@ func (ec *executionContext) _LogPiece_incomplete(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_incomplete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Boolean")
 }
@@ -32885,7 +32631,6 @@ func (ec *executionContext) _LogPiece_end(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogPiece_end(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogPiece", field, false, false, "Boolean")
 }
@@ -32909,7 +32654,6 @@ func (ec *executionContext) _LogRequest_machine(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogRequest_machine(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "String")
 }
@@ -32933,7 +32677,6 @@ func (ec *executionContext) _LogRequest_process(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogRequest_process(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "String")
 }
@@ -32957,7 +32700,6 @@ func (ec *executionContext) _LogRequest_offset(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogRequest_offset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int64")
 }
@@ -32981,7 +32723,6 @@ func (ec *executionContext) _LogRequest_tail(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogRequest_tail(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int")
 }
@@ -33005,7 +32746,6 @@ func (ec *executionContext) _LogRequest_limit(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogRequest_limit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Int")
 }
@@ -33029,7 +32769,6 @@ func (ec *executionContext) _LogRequest_wait(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogRequest_wait(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogRequest", field, false, false, "Boolean")
 }
@@ -33053,7 +32792,6 @@ func (ec *executionContext) _LoginRegistryPayload_login(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_LoginRegistryPayload_login(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LoginRegistryPayload",
@@ -33086,7 +32824,6 @@ func (ec *executionContext) _LoginRegistryPayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LoginRegistryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LoginRegistryPayload", field, false, false, "Int64")
 }
@@ -33110,7 +32847,6 @@ func (ec *executionContext) _LogoutRegistryPayload_login(ctx context.Context, fi
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogoutRegistryPayload_login(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "LogoutRegistryPayload",
@@ -33143,7 +32879,6 @@ func (ec *executionContext) _LogoutRegistryPayload_revision(ctx context.Context,
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_LogoutRegistryPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("LogoutRegistryPayload", field, false, false, "Int64")
 }
@@ -33167,7 +32902,6 @@ func (ec *executionContext) _Move_instance(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Move_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "ID")
 }
@@ -33191,7 +32925,6 @@ func (ec *executionContext) _Move_name(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Move_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
 }
@@ -33215,7 +32948,6 @@ func (ec *executionContext) _Move_app(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Move_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
 }
@@ -33239,7 +32971,6 @@ func (ec *executionContext) _Move_action(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Move_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "MoveAction")
 }
@@ -33263,7 +32994,6 @@ func (ec *executionContext) _Move_node(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Move_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "ID")
 }
@@ -33287,7 +33017,6 @@ func (ec *executionContext) _Move_reason(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Move_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Move", field, false, false, "String")
 }
@@ -33330,7 +33059,6 @@ func (ec *executionContext) _Mutation_registerNode(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_registerNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33393,7 +33121,6 @@ func (ec *executionContext) _Mutation_heartbeat(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_heartbeat(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33456,7 +33183,6 @@ func (ec *executionContext) _Mutation_cordonNode(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_cordonNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33519,7 +33245,6 @@ func (ec *executionContext) _Mutation_uncordonNode(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_uncordonNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33582,7 +33307,6 @@ func (ec *executionContext) _Mutation_drainNode(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_drainNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33645,7 +33369,6 @@ func (ec *executionContext) _Mutation_labelNode(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_labelNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33708,7 +33431,6 @@ func (ec *executionContext) _Mutation_removeNode(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_removeNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33771,7 +33493,6 @@ func (ec *executionContext) _Mutation_forgetNode(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_forgetNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33834,7 +33555,6 @@ func (ec *executionContext) _Mutation_launchInstance(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_launchInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33897,7 +33617,6 @@ func (ec *executionContext) _Mutation_startInstance(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_startInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -33960,7 +33679,6 @@ func (ec *executionContext) _Mutation_stopInstance(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_stopInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34023,7 +33741,6 @@ func (ec *executionContext) _Mutation_restartInstance(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_restartInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34086,7 +33803,6 @@ func (ec *executionContext) _Mutation_adoptInstance(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_adoptInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34149,7 +33865,6 @@ func (ec *executionContext) _Mutation_terminateInstance(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_terminateInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34212,7 +33927,6 @@ func (ec *executionContext) _Mutation_labelInstance(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_labelInstance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34275,7 +33989,6 @@ func (ec *executionContext) _Mutation_deployService(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_deployService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34338,7 +34051,6 @@ func (ec *executionContext) _Mutation_registerService(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_registerService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34401,7 +34113,6 @@ func (ec *executionContext) _Mutation_startService(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_startService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34464,7 +34175,6 @@ func (ec *executionContext) _Mutation_stopService(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_stopService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34527,7 +34237,6 @@ func (ec *executionContext) _Mutation_restartService(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_restartService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34590,7 +34299,6 @@ func (ec *executionContext) _Mutation_removeService(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_removeService(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34653,7 +34361,6 @@ func (ec *executionContext) _Mutation_reportCheck(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_reportCheck(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34716,7 +34423,6 @@ func (ec *executionContext) _Mutation_deployApp(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_deployApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34779,7 +34485,6 @@ func (ec *executionContext) _Mutation_scaleApp(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_scaleApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34842,7 +34547,6 @@ func (ec *executionContext) _Mutation_rollbackApp(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_rollbackApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34905,7 +34609,6 @@ func (ec *executionContext) _Mutation_restartApp(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_restartApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -34968,7 +34671,6 @@ func (ec *executionContext) _Mutation_stopApp(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_stopApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35031,7 +34733,6 @@ func (ec *executionContext) _Mutation_startApp(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_startApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35094,7 +34795,6 @@ func (ec *executionContext) _Mutation_removeApp(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_removeApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35157,7 +34857,6 @@ func (ec *executionContext) _Mutation_pauseRollout(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_pauseRollout(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35220,7 +34919,6 @@ func (ec *executionContext) _Mutation_resumeRollout(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_resumeRollout(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35283,7 +34981,6 @@ func (ec *executionContext) _Mutation_register(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_register(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35346,7 +35043,6 @@ func (ec *executionContext) _Mutation_deregister(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_deregister(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35409,7 +35105,6 @@ func (ec *executionContext) _Mutation_verifyFeed(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_verifyFeed(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35472,7 +35167,6 @@ func (ec *executionContext) _Mutation_removeImage(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_removeImage(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35535,7 +35229,6 @@ func (ec *executionContext) _Mutation_pullImage(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_pullImage(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35598,7 +35291,6 @@ func (ec *executionContext) _Mutation_loginRegistry(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_loginRegistry(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35661,7 +35353,6 @@ func (ec *executionContext) _Mutation_logoutRegistry(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_logoutRegistry(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35724,7 +35415,6 @@ func (ec *executionContext) _Mutation_backUpVolume(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_backUpVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35787,7 +35477,6 @@ func (ec *executionContext) _Mutation_restoreVolume(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_restoreVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35850,7 +35539,6 @@ func (ec *executionContext) _Mutation_verifyVolumeBackup(ctx context.Context, fi
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_verifyVolumeBackup(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35913,7 +35601,6 @@ func (ec *executionContext) _Mutation_scanVolumeBackups(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_scanVolumeBackups(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -35976,7 +35663,6 @@ func (ec *executionContext) _Mutation_cancelVolumeJob(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_cancelVolumeJob(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36039,7 +35725,6 @@ func (ec *executionContext) _Mutation_scheduleVolumeBackups(ctx context.Context,
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_scheduleVolumeBackups(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36102,7 +35787,6 @@ func (ec *executionContext) _Mutation_recoverApp(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_recoverApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36165,7 +35849,6 @@ func (ec *executionContext) _Mutation_setVolumeBackupKey(ctx context.Context, fi
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_setVolumeBackupKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36228,7 +35911,6 @@ func (ec *executionContext) _Mutation_revealVolumeBackupKey(ctx context.Context,
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_revealVolumeBackupKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36291,7 +35973,6 @@ func (ec *executionContext) _Mutation_acceptVolume(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_acceptVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36354,7 +36035,6 @@ func (ec *executionContext) _Mutation_removeVolume(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_removeVolume(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36417,7 +36097,6 @@ func (ec *executionContext) _Mutation_releaseBrake(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_releaseBrake(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36480,7 +36159,6 @@ func (ec *executionContext) _Mutation_removeServer(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_removeServer(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36543,7 +36221,6 @@ func (ec *executionContext) _Mutation_createAccessKey(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_createAccessKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36606,7 +36283,6 @@ func (ec *executionContext) _Mutation_revokeAccessKey(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_revokeAccessKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36669,7 +36345,6 @@ func (ec *executionContext) _Mutation_rotateAccessKey(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_rotateAccessKey(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36732,7 +36407,6 @@ func (ec *executionContext) _Mutation_createJoinToken(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_createJoinToken(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36795,7 +36469,6 @@ func (ec *executionContext) _Mutation_revokeJoinToken(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_revokeJoinToken(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36858,7 +36531,6 @@ func (ec *executionContext) _Mutation_joinNode(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_joinNode(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36921,7 +36593,6 @@ func (ec *executionContext) _Mutation_rotateCertificateAuthority(ctx context.Con
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_rotateCertificateAuthority(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -36984,7 +36655,6 @@ func (ec *executionContext) _Mutation_renewCertificate(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_renewCertificate(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -37047,7 +36717,6 @@ func (ec *executionContext) _Mutation_createSignIn(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_createSignIn(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -37110,7 +36779,6 @@ func (ec *executionContext) _Mutation_reportInstances(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_reportInstances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -37173,7 +36841,6 @@ func (ec *executionContext) _Mutation_answerAgentRequest(ctx context.Context, fi
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Mutation_answerAgentRequest(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Mutation",
@@ -37217,7 +36884,6 @@ func (ec *executionContext) _Node_id(ctx context.Context, field graphql.Collecte
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "ID")
 }
@@ -37241,7 +36907,6 @@ func (ec *executionContext) _Node_uid(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_uid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "ID")
 }
@@ -37265,7 +36930,6 @@ func (ec *executionContext) _Node_hostname(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_hostname(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37289,7 +36953,6 @@ func (ec *executionContext) _Node_addr(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37313,7 +36976,6 @@ func (ec *executionContext) _Node_port(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int")
 }
@@ -37337,7 +36999,6 @@ func (ec *executionContext) _Node_secure(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_secure(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
@@ -37361,7 +37022,6 @@ func (ec *executionContext) _Node_role(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "NodeRole")
 }
@@ -37385,7 +37045,6 @@ func (ec *executionContext) _Node_cpuCount(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_cpuCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int")
 }
@@ -37409,7 +37068,6 @@ func (ec *executionContext) _Node_memoryMb(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int")
 }
@@ -37433,7 +37091,6 @@ func (ec *executionContext) _Node_status(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "NodeStatus")
 }
@@ -37457,7 +37114,6 @@ func (ec *executionContext) _Node_statusReason(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37481,7 +37137,6 @@ func (ec *executionContext) _Node_statusSince(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_statusSince(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Time")
 }
@@ -37505,7 +37160,6 @@ func (ec *executionContext) _Node_unhealthyBecause(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_unhealthyBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37538,7 +37192,6 @@ func (ec *executionContext) _Node_schedulable(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_schedulable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
@@ -37562,7 +37215,6 @@ func (ec *executionContext) _Node_drain(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_drain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37595,7 +37247,6 @@ func (ec *executionContext) _Node_labels(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Map")
 }
@@ -37619,7 +37270,6 @@ func (ec *executionContext) _Node_lastSeen(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_lastSeen(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, true, true, "Time")
 }
@@ -37643,7 +37293,6 @@ func (ec *executionContext) _Node_incarnation(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_incarnation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int64")
 }
@@ -37667,7 +37316,6 @@ func (ec *executionContext) _Node_version(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37691,7 +37339,6 @@ func (ec *executionContext) _Node_bootId(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_bootId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37715,7 +37362,6 @@ func (ec *executionContext) _Node_images(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_images(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37739,7 +37385,6 @@ func (ec *executionContext) _Node_volumes(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37772,7 +37417,6 @@ func (ec *executionContext) _Node_hostPaths(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_hostPaths(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37796,7 +37440,6 @@ func (ec *executionContext) _Node_diskLimits(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_diskLimits(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Boolean")
 }
@@ -37820,7 +37463,6 @@ func (ec *executionContext) _Node_features(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_features(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37844,7 +37486,6 @@ func (ec *executionContext) _Node_conditions(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_conditions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -37877,7 +37518,6 @@ func (ec *executionContext) _Node_subnet(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "String")
 }
@@ -37901,7 +37541,6 @@ func (ec *executionContext) _Node_desiredRevision(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_desiredRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, true, true, "Int64")
 }
@@ -37925,7 +37564,6 @@ func (ec *executionContext) _Node_registeredAt(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_registeredAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Time")
 }
@@ -37949,7 +37587,6 @@ func (ec *executionContext) _Node_revision(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Node", field, false, false, "Int64")
 }
@@ -37973,7 +37610,6 @@ func (ec *executionContext) _Node_allocated(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_allocated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -38006,7 +37642,6 @@ func (ec *executionContext) _Node_free(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_free(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -38039,7 +37674,6 @@ func (ec *executionContext) _Node_usage(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_usage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -38073,7 +37707,6 @@ func (ec *executionContext) _Node_instances(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_instances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -38118,7 +37751,6 @@ func (ec *executionContext) _Node_changes(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -38162,7 +37794,6 @@ func (ec *executionContext) _Node_why(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Node_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Node",
@@ -38195,7 +37826,6 @@ func (ec *executionContext) _NodeChange_type(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "EventType")
 }
@@ -38219,7 +37849,6 @@ func (ec *executionContext) _NodeChange_cursor(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, true, false, "Cursor")
 }
@@ -38243,7 +37872,6 @@ func (ec *executionContext) _NodeChange_revision(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "Int64")
 }
@@ -38267,7 +37895,6 @@ func (ec *executionContext) _NodeChange_at(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "Time")
 }
@@ -38291,7 +37918,6 @@ func (ec *executionContext) _NodeChange_kind(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, true, false, "ChangeKind")
 }
@@ -38315,7 +37941,6 @@ func (ec *executionContext) _NodeChange_reason(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -38339,7 +37964,6 @@ func (ec *executionContext) _NodeChange_actor(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -38363,7 +37987,6 @@ func (ec *executionContext) _NodeChange_actorKey(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "ID")
 }
@@ -38387,7 +38010,6 @@ func (ec *executionContext) _NodeChange_actorAddr(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -38411,7 +38033,6 @@ func (ec *executionContext) _NodeChange_previousStatus(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -38435,7 +38056,6 @@ func (ec *executionContext) _NodeChange_status(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "String")
 }
@@ -38459,7 +38079,6 @@ func (ec *executionContext) _NodeChange_left(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeChange", field, false, false, "Boolean")
 }
@@ -38483,7 +38102,6 @@ func (ec *executionContext) _NodeChange_node(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeChange_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeChange",
@@ -38516,7 +38134,6 @@ func (ec *executionContext) _NodeCondition_node(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "ID")
 }
@@ -38540,7 +38157,6 @@ func (ec *executionContext) _NodeCondition_code(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_code(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -38564,7 +38180,6 @@ func (ec *executionContext) _NodeCondition_message(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -38588,7 +38203,6 @@ func (ec *executionContext) _NodeCondition_fix(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_fix(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -38612,7 +38226,6 @@ func (ec *executionContext) _NodeCondition_object(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_object(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "String")
 }
@@ -38636,7 +38249,6 @@ func (ec *executionContext) _NodeCondition_notice(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_notice(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "Boolean")
 }
@@ -38660,7 +38272,6 @@ func (ec *executionContext) _NodeCondition_since(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeCondition_since(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeCondition", field, false, false, "Time")
 }
@@ -38684,7 +38295,6 @@ func (ec *executionContext) _NodeConnection_edges(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeConnection",
@@ -38717,7 +38327,6 @@ func (ec *executionContext) _NodeConnection_pageInfo(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeConnection",
@@ -38750,7 +38359,6 @@ func (ec *executionContext) _NodeConnection_totalCount(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeConnection", field, true, false, "Int")
 }
@@ -38774,7 +38382,6 @@ func (ec *executionContext) _NodeEdge_cursor(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("NodeEdge", field, false, false, "String")
 }
@@ -38798,7 +38405,6 @@ func (ec *executionContext) _NodeEdge_node(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_NodeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "NodeEdge",
@@ -38831,7 +38437,6 @@ func (ec *executionContext) _OCIImage_reference(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_OCIImage_reference(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("OCIImage", field, false, false, "String")
 }
@@ -38855,7 +38460,6 @@ func (ec *executionContext) _OCIImage_architectures(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_OCIImage_architectures(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("OCIImage", field, false, false, "String")
 }
@@ -38879,7 +38483,6 @@ func (ec *executionContext) _OCIImage_config(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_OCIImage_config(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "OCIImage",
@@ -38912,7 +38515,6 @@ func (ec *executionContext) _OCIImage_layers(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_OCIImage_layers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "OCIImage",
@@ -38945,7 +38547,6 @@ func (ec *executionContext) _Overview_at(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Overview_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Overview", field, false, false, "Time")
 }
@@ -38969,7 +38570,6 @@ func (ec *executionContext) _Overview_reset(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Overview_reset(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Overview", field, false, false, "Boolean")
 }
@@ -38993,7 +38593,6 @@ func (ec *executionContext) _Overview_cursor(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Overview_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Overview", field, false, false, "Cursor")
 }
@@ -39017,7 +38616,6 @@ func (ec *executionContext) _Overview_updated(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Overview_updated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Overview",
@@ -39050,7 +38648,6 @@ func (ec *executionContext) _Overview_removed(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Overview_removed(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Overview",
@@ -39083,7 +38680,6 @@ func (ec *executionContext) _Overview_changes(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Overview_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Overview",
@@ -39116,7 +38712,6 @@ func (ec *executionContext) _Overview_gap(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Overview_gap(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Overview", field, false, false, "Boolean")
 }
@@ -39140,7 +38735,6 @@ func (ec *executionContext) _Overview_accessChanged(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Overview_accessChanged(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Overview", field, false, false, "Boolean")
 }
@@ -39164,7 +38758,6 @@ func (ec *executionContext) _Overview_why(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Overview_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Overview",
@@ -39197,7 +38790,6 @@ func (ec *executionContext) _PageInfo_hasNextPage(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PageInfo_hasNextPage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "Boolean")
 }
@@ -39221,7 +38813,6 @@ func (ec *executionContext) _PageInfo_hasPreviousPage(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PageInfo_hasPreviousPage(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "Boolean")
 }
@@ -39245,7 +38836,6 @@ func (ec *executionContext) _PageInfo_startCursor(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_PageInfo_startCursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "String")
 }
@@ -39269,7 +38859,6 @@ func (ec *executionContext) _PageInfo_endCursor(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_PageInfo_endCursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PageInfo", field, false, false, "String")
 }
@@ -39293,7 +38882,6 @@ func (ec *executionContext) _PauseRolloutPayload_app(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_PauseRolloutPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "PauseRolloutPayload",
@@ -39326,7 +38914,6 @@ func (ec *executionContext) _PauseRolloutPayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PauseRolloutPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PauseRolloutPayload", field, false, false, "Int64")
 }
@@ -39350,7 +38937,6 @@ func (ec *executionContext) _Peer_id(ctx context.Context, field graphql.Collecte
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peer_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peer", field, false, false, "ID")
 }
@@ -39374,7 +38960,6 @@ func (ec *executionContext) _Peer_addr(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peer_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peer", field, false, false, "String")
 }
@@ -39398,7 +38983,6 @@ func (ec *executionContext) _Peer_subnet(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peer_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peer", field, false, false, "String")
 }
@@ -39422,7 +39006,6 @@ func (ec *executionContext) _PeerChanges_tag(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PeerChanges_tag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
 }
@@ -39446,7 +39029,6 @@ func (ec *executionContext) _PeerChanges_network(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PeerChanges_network(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
 }
@@ -39470,7 +39052,6 @@ func (ec *executionContext) _PeerChanges_subnet(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PeerChanges_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "String")
 }
@@ -39494,7 +39075,6 @@ func (ec *executionContext) _PeerChanges_complete(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PeerChanges_complete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "Boolean")
 }
@@ -39518,7 +39098,6 @@ func (ec *executionContext) _PeerChanges_nodes(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PeerChanges_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "PeerChanges",
@@ -39551,7 +39130,6 @@ func (ec *executionContext) _PeerChanges_gone(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PeerChanges_gone(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PeerChanges", field, false, false, "ID")
 }
@@ -39575,7 +39153,6 @@ func (ec *executionContext) _Peers_tag(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peers_tag(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
 }
@@ -39599,7 +39176,6 @@ func (ec *executionContext) _Peers_network(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peers_network(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
 }
@@ -39623,7 +39199,6 @@ func (ec *executionContext) _Peers_subnet(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peers_subnet(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Peers", field, false, false, "String")
 }
@@ -39647,7 +39222,6 @@ func (ec *executionContext) _Peers_nodes(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Peers_nodes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Peers",
@@ -39680,7 +39254,6 @@ func (ec *executionContext) _Placement_replica(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Placement_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Placement", field, false, false, "String")
 }
@@ -39704,7 +39277,6 @@ func (ec *executionContext) _Placement_action(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Placement_action(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Placement", field, false, false, "PlacementAction")
 }
@@ -39728,7 +39300,6 @@ func (ec *executionContext) _Placement_node(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Placement_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Placement", field, false, false, "ID")
 }
@@ -39752,7 +39323,6 @@ func (ec *executionContext) _Placement_reason(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Placement_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Placement", field, false, false, "String")
 }
@@ -39776,7 +39346,6 @@ func (ec *executionContext) _PlannedVolume_replica(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PlannedVolume_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
 }
@@ -39800,7 +39369,6 @@ func (ec *executionContext) _PlannedVolume_path(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PlannedVolume_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
 }
@@ -39824,7 +39392,6 @@ func (ec *executionContext) _PlannedVolume_volume(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PlannedVolume_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
 }
@@ -39848,7 +39415,6 @@ func (ec *executionContext) _PlannedVolume_use(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PlannedVolume_use(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "VolumeUse")
 }
@@ -39872,9 +39438,146 @@ func (ec *executionContext) _PlannedVolume_sharedWith(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PlannedVolume_sharedWith(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PlannedVolume", field, false, false, "String")
+}
+
+func (ec *executionContext) _PortMapping_port(ctx context.Context, field graphql.CollectedField, obj *model.PortMapping) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PortMapping_port(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Port, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_PortMapping_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Int")
+}
+
+func (ec *executionContext) _PortMapping_target(ctx context.Context, field graphql.CollectedField, obj *model.PortMapping) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PortMapping_target(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Target, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_PortMapping_target(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Int")
+}
+
+func (ec *executionContext) _PortMapping_count(ctx context.Context, field graphql.CollectedField, obj *model.PortMapping) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PortMapping_count(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Count, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v int) graphql.Marshaler {
+			return ec.marshalNInt2int(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_PortMapping_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Int")
+}
+
+func (ec *executionContext) _PortMapping_protocol(ctx context.Context, field graphql.CollectedField, obj *model.PortMapping) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PortMapping_protocol(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Protocol, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v model.PortProtocol) graphql.Marshaler {
+			return ec.marshalNPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortProtocol(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_PortMapping_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "PortProtocol")
+}
+
+func (ec *executionContext) _PortMapping_address(ctx context.Context, field graphql.CollectedField, obj *model.PortMapping) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PortMapping_address(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Address, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v string) graphql.Marshaler {
+			return ec.marshalNString2string(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_PortMapping_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "String")
+}
+
+func (ec *executionContext) _PortMapping_assigned(ctx context.Context, field graphql.CollectedField, obj *model.PortMapping) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_PortMapping_assigned(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Assigned, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v bool) graphql.Marshaler {
+			return ec.marshalNBoolean2bool(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_PortMapping_assigned(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	return graphql.NewScalarFieldContext("PortMapping", field, false, false, "Boolean")
 }
 
 func (ec *executionContext) _Published_port(ctx context.Context, field graphql.CollectedField, obj *model.Published) (ret graphql.Marshaler) {
@@ -39896,7 +39599,6 @@ func (ec *executionContext) _Published_port(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Published_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Published", field, false, false, "Int")
 }
@@ -39920,7 +39622,6 @@ func (ec *executionContext) _Published_protocol(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Published_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Published", field, false, false, "PortProtocol")
 }
@@ -39944,7 +39645,6 @@ func (ec *executionContext) _Published_address(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Published_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Published", field, false, false, "String")
 }
@@ -39968,7 +39668,6 @@ func (ec *executionContext) _PullImagePayload_pull(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_PullImagePayload_pull(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "PullImagePayload",
@@ -40001,7 +39700,6 @@ func (ec *executionContext) _PullImagePayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_PullImagePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("PullImagePayload", field, false, false, "Int64")
 }
@@ -40044,7 +39742,6 @@ func (ec *executionContext) _Query_node(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_node(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40107,7 +39804,6 @@ func (ec *executionContext) _Query_nodes(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_nodes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40170,7 +39866,6 @@ func (ec *executionContext) _Query_planDrain(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_planDrain(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40233,7 +39928,6 @@ func (ec *executionContext) _Query_instance(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_instance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40296,7 +39990,6 @@ func (ec *executionContext) _Query_instances(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_instances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40358,7 +40051,6 @@ func (ec *executionContext) _Query_instanceTypes(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_instanceTypes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40410,7 +40102,6 @@ func (ec *executionContext) _Query_service(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_service(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40473,7 +40164,6 @@ func (ec *executionContext) _Query_services(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_services(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40536,7 +40226,6 @@ func (ec *executionContext) _Query_changes(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40599,7 +40288,6 @@ func (ec *executionContext) _Query_app(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_app(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40662,7 +40350,6 @@ func (ec *executionContext) _Query_apps(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_apps(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40725,7 +40412,6 @@ func (ec *executionContext) _Query_planApp(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_planApp(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40788,7 +40474,6 @@ func (ec *executionContext) _Query_registrations(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_registrations(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40851,7 +40536,6 @@ func (ec *executionContext) _Query_image(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_image(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40914,7 +40598,6 @@ func (ec *executionContext) _Query_imageTag(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_imageTag(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -40977,7 +40660,6 @@ func (ec *executionContext) _Query_storedLayers(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_storedLayers(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41039,7 +40721,6 @@ func (ec *executionContext) _Query_registryLogins(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_registryLogins(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41091,7 +40772,6 @@ func (ec *executionContext) _Query_images(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_images(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41154,7 +40834,6 @@ func (ec *executionContext) _Query_volumeRecord(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_volumeRecord(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41217,7 +40896,6 @@ func (ec *executionContext) _Query_volumeRecords(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_volumeRecords(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41280,7 +40958,6 @@ func (ec *executionContext) _Query_volumeJob(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_volumeJob(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41343,7 +41020,6 @@ func (ec *executionContext) _Query_volumeJobs(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_volumeJobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41406,7 +41082,6 @@ func (ec *executionContext) _Query_volumes(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_volumes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41468,7 +41143,6 @@ func (ec *executionContext) _Query_clusterHealth(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_clusterHealth(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41519,7 +41193,6 @@ func (ec *executionContext) _Query_serverInfo(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_serverInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41570,7 +41243,6 @@ func (ec *executionContext) _Query_servers(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_servers(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41622,7 +41294,6 @@ func (ec *executionContext) _Query_why(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_why(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41685,7 +41356,6 @@ func (ec *executionContext) _Query_usageHistory(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_usageHistory(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41748,7 +41418,6 @@ func (ec *executionContext) _Query_stateAt(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_stateAt(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41811,7 +41480,6 @@ func (ec *executionContext) _Query_difference(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_difference(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41874,7 +41542,6 @@ func (ec *executionContext) _Query_timeline(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_timeline(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41936,7 +41603,6 @@ func (ec *executionContext) _Query_whoami(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_whoami(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -41988,7 +41654,6 @@ func (ec *executionContext) _Query_accessKeys(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_accessKeys(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42050,7 +41715,6 @@ func (ec *executionContext) _Query_joinTokens(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_joinTokens(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42101,7 +41765,6 @@ func (ec *executionContext) _Query_certificateAuthorities(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_certificateAuthorities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42153,7 +41816,6 @@ func (ec *executionContext) _Query_auditLog(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_auditLog(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42216,7 +41878,6 @@ func (ec *executionContext) _Query_assignments(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_assignments(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42279,7 +41940,6 @@ func (ec *executionContext) _Query_peers(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_peers(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42342,7 +42002,6 @@ func (ec *executionContext) _Query_peerChanges(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query_peerChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42387,7 +42046,6 @@ func (ec *executionContext) _Query___type(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query___type(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42431,7 +42089,6 @@ func (ec *executionContext) _Query___schema(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Query___schema(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Query",
@@ -42464,7 +42121,6 @@ func (ec *executionContext) _RecoverAppPayload_app(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RecoverAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RecoverAppPayload",
@@ -42497,7 +42153,6 @@ func (ec *executionContext) _RecoverAppPayload_jobs(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RecoverAppPayload_jobs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RecoverAppPayload",
@@ -42530,7 +42185,6 @@ func (ec *executionContext) _RecoverAppPayload_revision(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RecoverAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RecoverAppPayload", field, false, false, "Int64")
 }
@@ -42554,7 +42208,6 @@ func (ec *executionContext) _Refusal_node(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Refusal_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "ID")
 }
@@ -42578,7 +42231,6 @@ func (ec *executionContext) _Refusal_reason(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Refusal_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "String")
 }
@@ -42602,7 +42254,6 @@ func (ec *executionContext) _Refusal_need(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Refusal_need(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "Int")
 }
@@ -42626,7 +42277,6 @@ func (ec *executionContext) _Refusal_have(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Refusal_have(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Refusal", field, false, false, "Int")
 }
@@ -42650,7 +42300,6 @@ func (ec *executionContext) _RegisterNodePayload_node(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterNodePayload",
@@ -42683,7 +42332,6 @@ func (ec *executionContext) _RegisterNodePayload_server(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterNodePayload_server(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterNodePayload",
@@ -42716,7 +42364,6 @@ func (ec *executionContext) _RegisterNodePayload_remove(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterNodePayload_remove(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterNodePayload", field, false, false, "String")
 }
@@ -42740,7 +42387,6 @@ func (ec *executionContext) _RegisterNodePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterNodePayload", field, false, false, "Int64")
 }
@@ -42764,7 +42410,6 @@ func (ec *executionContext) _RegisterPayload_registration(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterPayload_registration(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterPayload",
@@ -42797,7 +42442,6 @@ func (ec *executionContext) _RegisterPayload_revision(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterPayload", field, false, false, "Int64")
 }
@@ -42821,7 +42465,6 @@ func (ec *executionContext) _RegisterServicePayload_service(ctx context.Context,
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegisterServicePayload",
@@ -42854,7 +42497,6 @@ func (ec *executionContext) _RegisterServicePayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegisterServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegisterServicePayload", field, false, false, "Int64")
 }
@@ -42878,7 +42520,6 @@ func (ec *executionContext) _Registration_key(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "ID")
 }
@@ -42902,7 +42543,6 @@ func (ec *executionContext) _Registration_cluster(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_cluster(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -42926,7 +42566,6 @@ func (ec *executionContext) _Registration_protocol(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -42950,7 +42589,6 @@ func (ec *executionContext) _Registration_service(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -42974,7 +42612,6 @@ func (ec *executionContext) _Registration_address(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -42998,7 +42635,6 @@ func (ec *executionContext) _Registration_port(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Int")
 }
@@ -43022,7 +42658,6 @@ func (ec *executionContext) _Registration_priority(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_priority(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Int")
 }
@@ -43046,7 +42681,6 @@ func (ec *executionContext) _Registration_annotations(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_annotations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Map")
 }
@@ -43070,7 +42704,6 @@ func (ec *executionContext) _Registration_ttl(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_ttl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, true, true, "String")
 }
@@ -43094,7 +42727,6 @@ func (ec *executionContext) _Registration_own(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_own(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Boolean")
 }
@@ -43118,7 +42750,6 @@ func (ec *executionContext) _Registration_origin(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_origin(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -43142,7 +42773,6 @@ func (ec *executionContext) _Registration_owners(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_owners(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "String")
 }
@@ -43166,7 +42796,6 @@ func (ec *executionContext) _Registration_status(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "EntryStatus")
 }
@@ -43190,7 +42819,6 @@ func (ec *executionContext) _Registration_stale(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_stale(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, true, true, "Boolean")
 }
@@ -43214,7 +42842,6 @@ func (ec *executionContext) _Registration_registeredAt(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_registeredAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Time")
 }
@@ -43238,7 +42865,6 @@ func (ec *executionContext) _Registration_revision(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registration_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registration", field, false, false, "Int64")
 }
@@ -43262,7 +42888,6 @@ func (ec *executionContext) _RegistrationChange_type(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "EventType")
 }
@@ -43286,7 +42911,6 @@ func (ec *executionContext) _RegistrationChange_cursor(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, true, false, "Cursor")
 }
@@ -43310,7 +42934,6 @@ func (ec *executionContext) _RegistrationChange_revision(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "Int64")
 }
@@ -43334,7 +42957,6 @@ func (ec *executionContext) _RegistrationChange_at(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "Time")
 }
@@ -43358,7 +42980,6 @@ func (ec *executionContext) _RegistrationChange_kind(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, true, false, "ChangeKind")
 }
@@ -43382,7 +43003,6 @@ func (ec *executionContext) _RegistrationChange_reason(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -43406,7 +43026,6 @@ func (ec *executionContext) _RegistrationChange_actor(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -43430,7 +43049,6 @@ func (ec *executionContext) _RegistrationChange_actorKey(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "ID")
 }
@@ -43454,7 +43072,6 @@ func (ec *executionContext) _RegistrationChange_actorAddr(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -43478,7 +43095,6 @@ func (ec *executionContext) _RegistrationChange_previousStatus(ctx context.Conte
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -43502,7 +43118,6 @@ func (ec *executionContext) _RegistrationChange_status(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "String")
 }
@@ -43526,7 +43141,6 @@ func (ec *executionContext) _RegistrationChange_left(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationChange", field, false, false, "Boolean")
 }
@@ -43550,7 +43164,6 @@ func (ec *executionContext) _RegistrationChange_registration(ctx context.Context
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationChange_registration(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RegistrationChange",
@@ -43583,7 +43196,6 @@ func (ec *executionContext) _RegistrationSpec_cluster(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_cluster(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -43607,7 +43219,6 @@ func (ec *executionContext) _RegistrationSpec_protocol(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_protocol(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -43631,7 +43242,6 @@ func (ec *executionContext) _RegistrationSpec_service(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -43655,7 +43265,6 @@ func (ec *executionContext) _RegistrationSpec_address(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "String")
 }
@@ -43679,7 +43288,6 @@ func (ec *executionContext) _RegistrationSpec_port(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Int")
 }
@@ -43703,7 +43311,6 @@ func (ec *executionContext) _RegistrationSpec_priority(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_priority(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Int")
 }
@@ -43727,7 +43334,6 @@ func (ec *executionContext) _RegistrationSpec_annotations(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_annotations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Map")
 }
@@ -43751,7 +43357,6 @@ func (ec *executionContext) _RegistrationSpec_ttl(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistrationSpec_ttl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistrationSpec", field, false, false, "Duration")
 }
@@ -43775,7 +43380,6 @@ func (ec *executionContext) _Registrations_entries(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registrations_entries(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Registrations",
@@ -43808,7 +43412,6 @@ func (ec *executionContext) _Registrations_complete(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registrations_complete(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registrations", field, false, false, "Boolean")
 }
@@ -43832,7 +43435,6 @@ func (ec *executionContext) _Registrations_asOf(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registrations_asOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registrations", field, false, false, "Time")
 }
@@ -43856,7 +43458,6 @@ func (ec *executionContext) _Registrations_revision(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Registrations_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Registrations", field, false, false, "Int64")
 }
@@ -43880,7 +43481,6 @@ func (ec *executionContext) _RegistryLogin_host(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistryLogin_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "String")
 }
@@ -43904,7 +43504,6 @@ func (ec *executionContext) _RegistryLogin_username(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistryLogin_username(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "String")
 }
@@ -43928,7 +43527,6 @@ func (ec *executionContext) _RegistryLogin_hasCa(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistryLogin_hasCa(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistryLogin", field, true, false, "Boolean")
 }
@@ -43952,7 +43550,6 @@ func (ec *executionContext) _RegistryLogin_plainHttp(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RegistryLogin_plainHttp(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RegistryLogin", field, false, false, "Boolean")
 }
@@ -43976,7 +43573,6 @@ func (ec *executionContext) _Release_id(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "ID")
 }
@@ -44000,7 +43596,6 @@ func (ec *executionContext) _Release_appId(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "ID")
 }
@@ -44024,7 +43619,6 @@ func (ec *executionContext) _Release_number(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "Int")
 }
@@ -44048,7 +43642,6 @@ func (ec *executionContext) _Release_restartOf(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_restartOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "Int")
 }
@@ -44072,7 +43665,6 @@ func (ec *executionContext) _Release_status(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "ReleaseStatus")
 }
@@ -44096,7 +43688,6 @@ func (ec *executionContext) _Release_statusReason(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -44120,7 +43711,6 @@ func (ec *executionContext) _Release_output(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_output(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -44144,7 +43734,6 @@ func (ec *executionContext) _Release_imageDigest(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_imageDigest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -44168,7 +43757,6 @@ func (ec *executionContext) _Release_spec(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_spec(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Release",
@@ -44201,7 +43789,6 @@ func (ec *executionContext) _Release_envNames(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -44225,7 +43812,6 @@ func (ec *executionContext) _Release_beforeDeploy(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_beforeDeploy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -44249,7 +43835,6 @@ func (ec *executionContext) _Release_exclusive(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_exclusive(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "Boolean")
 }
@@ -44273,7 +43858,6 @@ func (ec *executionContext) _Release_onePerNode(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_onePerNode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "Boolean")
 }
@@ -44297,7 +43881,6 @@ func (ec *executionContext) _Release_actor(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -44321,7 +43904,6 @@ func (ec *executionContext) _Release_createdAt(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "Time")
 }
@@ -44345,7 +43927,6 @@ func (ec *executionContext) _Release_temporaryVolumes(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_temporaryVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, false, false, "String")
 }
@@ -44369,7 +43950,6 @@ func (ec *executionContext) _Release_sharedVolumes(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Release_sharedVolumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Release", field, true, false, "String")
 }
@@ -44393,7 +43973,6 @@ func (ec *executionContext) _ReleaseBrakePayload_brake(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseBrakePayload_brake(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseBrakePayload",
@@ -44426,7 +44005,6 @@ func (ec *executionContext) _ReleaseBrakePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseBrakePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseBrakePayload", field, false, false, "Int64")
 }
@@ -44450,7 +44028,6 @@ func (ec *executionContext) _ReleaseSpec_image(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44474,7 +44051,6 @@ func (ec *executionContext) _ReleaseSpec_cpuLimit(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_cpuLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
 }
@@ -44498,7 +44074,6 @@ func (ec *executionContext) _ReleaseSpec_memLimitMb(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_memLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
 }
@@ -44522,7 +44097,6 @@ func (ec *executionContext) _ReleaseSpec_diskLimitMb(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_diskLimitMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
 }
@@ -44546,7 +44120,6 @@ func (ec *executionContext) _ReleaseSpec_volumes(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -44579,7 +44152,6 @@ func (ec *executionContext) _ReleaseSpec_capabilities(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_capabilities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44603,7 +44175,6 @@ func (ec *executionContext) _ReleaseSpec_labels(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_labels(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Map")
 }
@@ -44627,7 +44198,6 @@ func (ec *executionContext) _ReleaseSpec_nodeId(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "ID")
 }
@@ -44651,7 +44221,6 @@ func (ec *executionContext) _ReleaseSpec_nodeSelector(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_nodeSelector(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Map")
 }
@@ -44675,7 +44244,6 @@ func (ec *executionContext) _ReleaseSpec_deployUrl(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_deployUrl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44699,7 +44267,6 @@ func (ec *executionContext) _ReleaseSpec_sha256(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_sha256(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44723,7 +44290,6 @@ func (ec *executionContext) _ReleaseSpec_command(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44747,7 +44313,6 @@ func (ec *executionContext) _ReleaseSpec_user(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44771,7 +44336,6 @@ func (ec *executionContext) _ReleaseSpec_dir(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44795,7 +44359,6 @@ func (ec *executionContext) _ReleaseSpec_stopSignal(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "String")
 }
@@ -44819,7 +44382,6 @@ func (ec *executionContext) _ReleaseSpec_port(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Int")
 }
@@ -44843,7 +44405,6 @@ func (ec *executionContext) _ReleaseSpec_publish(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_publish(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -44852,6 +44413,38 @@ func (ec *executionContext) fieldContext_ReleaseSpec_publish(_ context.Context, 
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_Published(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _ReleaseSpec_ports(ctx context.Context, field graphql.CollectedField, obj *model.DeployServiceInput) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_ReleaseSpec_ports(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Ports(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.PortMapping) graphql.Marshaler {
+			return ec.marshalNPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_ReleaseSpec_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "ReleaseSpec",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PortMapping(ctx, field)
 		},
 	}
 	return fc, nil
@@ -44876,7 +44469,6 @@ func (ec *executionContext) _ReleaseSpec_checks(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -44909,7 +44501,6 @@ func (ec *executionContext) _ReleaseSpec_restart(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -44942,7 +44533,6 @@ func (ec *executionContext) _ReleaseSpec_registerWhenStable(ctx context.Context,
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_registerWhenStable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -44975,7 +44565,6 @@ func (ec *executionContext) _ReleaseSpec_requireReachable(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_requireReachable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Boolean")
 }
@@ -44999,7 +44588,6 @@ func (ec *executionContext) _ReleaseSpec_stableFor(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_stableFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Duration")
 }
@@ -45023,7 +44611,6 @@ func (ec *executionContext) _ReleaseSpec_drainFor(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_drainFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReleaseSpec", field, false, false, "Duration")
 }
@@ -45047,7 +44634,6 @@ func (ec *executionContext) _ReleaseSpec_runtime(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReleaseSpec_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReleaseSpec",
@@ -45080,7 +44666,6 @@ func (ec *executionContext) _Remedy_title(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Remedy_title(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
 }
@@ -45104,7 +44689,6 @@ func (ec *executionContext) _Remedy_text(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Remedy_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
 }
@@ -45128,7 +44712,6 @@ func (ec *executionContext) _Remedy_command(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Remedy_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
 }
@@ -45152,7 +44735,6 @@ func (ec *executionContext) _Remedy_host(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Remedy_host(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
 }
@@ -45176,7 +44758,6 @@ func (ec *executionContext) _Remedy_mutation(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Remedy_mutation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
 }
@@ -45200,7 +44781,6 @@ func (ec *executionContext) _Remedy_requires(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Remedy_requires(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, true, false, "Role")
 }
@@ -45224,7 +44804,6 @@ func (ec *executionContext) _Remedy_affects(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Remedy_affects(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "String")
 }
@@ -45248,7 +44827,6 @@ func (ec *executionContext) _Remedy_object(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Remedy_object(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Remedy", field, false, false, "ID")
 }
@@ -45272,7 +44850,6 @@ func (ec *executionContext) _RemoveAppPayload_app(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveAppPayload",
@@ -45305,7 +44882,6 @@ func (ec *executionContext) _RemoveAppPayload_revision(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveAppPayload", field, false, false, "Int64")
 }
@@ -45329,7 +44905,6 @@ func (ec *executionContext) _RemoveImagePayload_image(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveImagePayload_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveImagePayload",
@@ -45362,7 +44937,6 @@ func (ec *executionContext) _RemoveImagePayload_usedBy(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveImagePayload_usedBy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveImagePayload", field, false, false, "Int")
 }
@@ -45386,7 +44960,6 @@ func (ec *executionContext) _RemoveImagePayload_revision(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveImagePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveImagePayload", field, false, false, "Int64")
 }
@@ -45410,7 +44983,6 @@ func (ec *executionContext) _RemoveNodePayload_node(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveNodePayload",
@@ -45443,7 +45015,6 @@ func (ec *executionContext) _RemoveNodePayload_revision(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveNodePayload", field, false, false, "Int64")
 }
@@ -45467,7 +45038,6 @@ func (ec *executionContext) _RemoveServerPayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveServerPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveServerPayload", field, false, false, "Int64")
 }
@@ -45491,7 +45061,6 @@ func (ec *executionContext) _RemoveServicePayload_service(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveServicePayload",
@@ -45524,7 +45093,6 @@ func (ec *executionContext) _RemoveServicePayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveServicePayload", field, false, false, "Int64")
 }
@@ -45548,7 +45116,6 @@ func (ec *executionContext) _RemoveVolumePayload_volume(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveVolumePayload_volume(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RemoveVolumePayload",
@@ -45581,7 +45148,6 @@ func (ec *executionContext) _RemoveVolumePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RemoveVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RemoveVolumePayload", field, false, false, "Int64")
 }
@@ -45605,7 +45171,6 @@ func (ec *executionContext) _RenewCertificatePayload_certificate(ctx context.Con
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RenewCertificatePayload_certificate(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RenewCertificatePayload", field, false, false, "String")
 }
@@ -45629,7 +45194,6 @@ func (ec *executionContext) _RenewCertificatePayload_ca(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RenewCertificatePayload_ca(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RenewCertificatePayload", field, false, false, "String")
 }
@@ -45653,7 +45217,6 @@ func (ec *executionContext) _Replica_appId(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Replica_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Replica", field, false, false, "ID")
 }
@@ -45677,7 +45240,6 @@ func (ec *executionContext) _Replica_release(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Replica_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Replica", field, false, false, "Int")
 }
@@ -45701,7 +45263,6 @@ func (ec *executionContext) _Replica_number(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Replica_number(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Replica", field, false, false, "Int")
 }
@@ -45725,7 +45286,6 @@ func (ec *executionContext) _Replica_serving(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Replica_serving(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Replica", field, false, false, "Boolean")
 }
@@ -45749,7 +45309,6 @@ func (ec *executionContext) _ReportCheckPayload_service(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReportCheckPayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ReportCheckPayload",
@@ -45782,7 +45341,6 @@ func (ec *executionContext) _ReportInstancesPayload_remove(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReportInstancesPayload_remove(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReportInstancesPayload", field, false, false, "String")
 }
@@ -45806,7 +45364,6 @@ func (ec *executionContext) _ReportInstancesPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ReportInstancesPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ReportInstancesPayload", field, false, false, "Int64")
 }
@@ -45830,7 +45387,6 @@ func (ec *executionContext) _RestartAppPayload_app(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartAppPayload",
@@ -45863,7 +45419,6 @@ func (ec *executionContext) _RestartAppPayload_release(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartAppPayload_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartAppPayload",
@@ -45896,7 +45451,6 @@ func (ec *executionContext) _RestartAppPayload_changes(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartAppPayload_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartAppPayload",
@@ -45929,7 +45483,6 @@ func (ec *executionContext) _RestartAppPayload_revision(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartAppPayload", field, false, false, "Int64")
 }
@@ -45953,7 +45506,6 @@ func (ec *executionContext) _RestartInstancePayload_instance(ctx context.Context
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartInstancePayload",
@@ -45986,7 +45538,6 @@ func (ec *executionContext) _RestartInstancePayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartInstancePayload", field, false, false, "Int64")
 }
@@ -46010,7 +45561,6 @@ func (ec *executionContext) _RestartPolicy_when(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartPolicy_when(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "RestartWhen")
 }
@@ -46034,7 +45584,6 @@ func (ec *executionContext) _RestartPolicy_backoff(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartPolicy_backoff(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
 }
@@ -46058,7 +45607,6 @@ func (ec *executionContext) _RestartPolicy_longest(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartPolicy_longest(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
 }
@@ -46082,7 +45630,6 @@ func (ec *executionContext) _RestartPolicy_attempts(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartPolicy_attempts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Int")
 }
@@ -46106,7 +45653,6 @@ func (ec *executionContext) _RestartPolicy_window(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartPolicy_window(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Duration")
 }
@@ -46130,7 +45676,6 @@ func (ec *executionContext) _RestartPolicy_onCheck(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartPolicy_onCheck(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartPolicy", field, false, false, "Boolean")
 }
@@ -46154,7 +45699,6 @@ func (ec *executionContext) _RestartServicePayload_service(ctx context.Context, 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestartServicePayload",
@@ -46187,7 +45731,6 @@ func (ec *executionContext) _RestartServicePayload_revision(ctx context.Context,
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestartServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestartServicePayload", field, false, false, "Int64")
 }
@@ -46211,7 +45754,6 @@ func (ec *executionContext) _RestoreVolumePayload_job(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestoreVolumePayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RestoreVolumePayload",
@@ -46244,7 +45786,6 @@ func (ec *executionContext) _RestoreVolumePayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RestoreVolumePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RestoreVolumePayload", field, false, false, "Int64")
 }
@@ -46268,7 +45809,6 @@ func (ec *executionContext) _ResumeRolloutPayload_app(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ResumeRolloutPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ResumeRolloutPayload",
@@ -46301,7 +45841,6 @@ func (ec *executionContext) _ResumeRolloutPayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ResumeRolloutPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ResumeRolloutPayload", field, false, false, "Int64")
 }
@@ -46325,7 +45864,6 @@ func (ec *executionContext) _RevealVolumeBackupKeyPayload_key(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RevealVolumeBackupKeyPayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevealVolumeBackupKeyPayload", field, false, false, "String")
 }
@@ -46349,7 +45887,6 @@ func (ec *executionContext) _RevealVolumeBackupKeyPayload_revision(ctx context.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RevealVolumeBackupKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevealVolumeBackupKeyPayload", field, false, false, "Int64")
 }
@@ -46373,7 +45910,6 @@ func (ec *executionContext) _RevokeAccessKeyPayload_accessKey(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RevokeAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RevokeAccessKeyPayload",
@@ -46406,7 +45942,6 @@ func (ec *executionContext) _RevokeAccessKeyPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RevokeAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevokeAccessKeyPayload", field, false, false, "Int64")
 }
@@ -46430,7 +45965,6 @@ func (ec *executionContext) _RevokeJoinTokenPayload_joinToken(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RevokeJoinTokenPayload_joinToken(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RevokeJoinTokenPayload",
@@ -46463,7 +45997,6 @@ func (ec *executionContext) _RevokeJoinTokenPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RevokeJoinTokenPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RevokeJoinTokenPayload", field, false, false, "Int64")
 }
@@ -46487,7 +46020,6 @@ func (ec *executionContext) _RollbackAppPayload_app(ctx context.Context, field g
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RollbackAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RollbackAppPayload",
@@ -46520,7 +46052,6 @@ func (ec *executionContext) _RollbackAppPayload_release(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RollbackAppPayload_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RollbackAppPayload",
@@ -46553,7 +46084,6 @@ func (ec *executionContext) _RollbackAppPayload_changes(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RollbackAppPayload_changes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RollbackAppPayload",
@@ -46586,7 +46116,6 @@ func (ec *executionContext) _RollbackAppPayload_revision(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RollbackAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RollbackAppPayload", field, false, false, "Int64")
 }
@@ -46610,7 +46139,6 @@ func (ec *executionContext) _RollbackAppPayload_volumes(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RollbackAppPayload_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RollbackAppPayload",
@@ -46643,7 +46171,6 @@ func (ec *executionContext) _RollbackAppPayload_warnings(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RollbackAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RollbackAppPayload",
@@ -46676,7 +46203,6 @@ func (ec *executionContext) _Rollout_surge(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Rollout_surge(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Rollout", field, false, false, "Int")
 }
@@ -46700,7 +46226,6 @@ func (ec *executionContext) _Rollout_unavailable(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Rollout_unavailable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Rollout", field, false, false, "Int")
 }
@@ -46724,7 +46249,6 @@ func (ec *executionContext) _Rollout_deadline(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Rollout_deadline(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Rollout", field, false, false, "Duration")
 }
@@ -46748,7 +46272,6 @@ func (ec *executionContext) _RotateAccessKeyPayload_accessKey(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_RotateAccessKeyPayload_accessKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RotateAccessKeyPayload",
@@ -46781,7 +46304,6 @@ func (ec *executionContext) _RotateAccessKeyPayload_text(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RotateAccessKeyPayload_text(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateAccessKeyPayload", field, false, false, "String")
 }
@@ -46805,7 +46327,6 @@ func (ec *executionContext) _RotateAccessKeyPayload_revision(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RotateAccessKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateAccessKeyPayload", field, false, false, "Int64")
 }
@@ -46829,7 +46350,6 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload_certificateAuthor
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_certificateAuthorities(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "RotateCertificateAuthorityPayload",
@@ -46862,7 +46382,6 @@ func (ec *executionContext) _RotateCertificateAuthorityPayload_revision(ctx cont
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_RotateCertificateAuthorityPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("RotateCertificateAuthorityPayload", field, false, false, "Int64")
 }
@@ -46886,7 +46405,6 @@ func (ec *executionContext) _Runtime_stopGrace(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_stopGrace(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Duration")
 }
@@ -46910,7 +46428,6 @@ func (ec *executionContext) _Runtime_mountFiles(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_mountFiles(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Runtime",
@@ -46943,7 +46460,6 @@ func (ec *executionContext) _Runtime_init(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_init(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
 }
@@ -46967,7 +46483,6 @@ func (ec *executionContext) _Runtime_readOnly(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_readOnly(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
 }
@@ -46991,7 +46506,6 @@ func (ec *executionContext) _Runtime_tmpfs(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_tmpfs(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -47015,7 +46529,6 @@ func (ec *executionContext) _Runtime_shmSizeMb(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_shmSizeMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Int")
 }
@@ -47039,7 +46552,6 @@ func (ec *executionContext) _Runtime_devices(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_devices(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -47063,7 +46575,6 @@ func (ec *executionContext) _Runtime_capDrop(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_capDrop(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -47087,7 +46598,6 @@ func (ec *executionContext) _Runtime_noNewPrivileges(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_noNewPrivileges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
 }
@@ -47111,7 +46621,6 @@ func (ec *executionContext) _Runtime_groupAdd(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_groupAdd(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -47135,7 +46644,6 @@ func (ec *executionContext) _Runtime_pidsLimit(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_pidsLimit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Int")
 }
@@ -47159,7 +46667,6 @@ func (ec *executionContext) _Runtime_ulimits(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_ulimits(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -47183,7 +46690,6 @@ func (ec *executionContext) _Runtime_sysctls(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_sysctls(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -47207,7 +46713,6 @@ func (ec *executionContext) _Runtime_tty(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_tty(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "Boolean")
 }
@@ -47231,7 +46736,6 @@ func (ec *executionContext) _Runtime_hostname(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_hostname(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -47255,7 +46759,6 @@ func (ec *executionContext) _Runtime_extraHosts(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_extraHosts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -47279,7 +46782,6 @@ func (ec *executionContext) _Runtime_dns(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_dns(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -47303,7 +46805,6 @@ func (ec *executionContext) _Runtime_dnsSearch(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_dnsSearch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
 }
@@ -47327,9 +46828,40 @@ func (ec *executionContext) _Runtime_dnsOptions(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Runtime_dnsOptions(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Runtime", field, false, false, "String")
+}
+
+func (ec *executionContext) _Runtime_ports(ctx context.Context, field graphql.CollectedField, obj *model.Runtime) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Runtime_ports(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Ports, nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.PortMapping) graphql.Marshaler {
+			return ec.marshalOPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, selections, v)
+		},
+		true,
+		false,
+	)
+}
+func (ec *executionContext) fieldContext_Runtime_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Runtime",
+		Field:      field,
+		IsMethod:   false,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PortMapping(ctx, field)
+		},
+	}
+	return fc, nil
 }
 
 func (ec *executionContext) _ScaleAppPayload_app(ctx context.Context, field graphql.CollectedField, obj *ScaleAppPayload) (ret graphql.Marshaler) {
@@ -47351,7 +46883,6 @@ func (ec *executionContext) _ScaleAppPayload_app(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ScaleAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ScaleAppPayload",
@@ -47384,7 +46915,6 @@ func (ec *executionContext) _ScaleAppPayload_revision(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ScaleAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ScaleAppPayload", field, false, false, "Int64")
 }
@@ -47408,7 +46938,6 @@ func (ec *executionContext) _ScaleAppPayload_volumes(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ScaleAppPayload_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ScaleAppPayload",
@@ -47441,7 +46970,6 @@ func (ec *executionContext) _ScaleAppPayload_warnings(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ScaleAppPayload_warnings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ScaleAppPayload",
@@ -47474,7 +47002,6 @@ func (ec *executionContext) _ScanVolumeBackupsPayload_job(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ScanVolumeBackupsPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ScanVolumeBackupsPayload",
@@ -47507,7 +47034,6 @@ func (ec *executionContext) _ScanVolumeBackupsPayload_revision(ctx context.Conte
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ScanVolumeBackupsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ScanVolumeBackupsPayload", field, false, false, "Int64")
 }
@@ -47531,7 +47057,6 @@ func (ec *executionContext) _ScheduleVolumeBackupsPayload_record(ctx context.Con
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ScheduleVolumeBackupsPayload_record(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ScheduleVolumeBackupsPayload",
@@ -47564,7 +47089,6 @@ func (ec *executionContext) _ScheduleVolumeBackupsPayload_revision(ctx context.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ScheduleVolumeBackupsPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ScheduleVolumeBackupsPayload", field, false, false, "Int64")
 }
@@ -47588,7 +47112,6 @@ func (ec *executionContext) _Server_name(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Server_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
 }
@@ -47612,7 +47135,6 @@ func (ec *executionContext) _Server_address(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Server_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
 }
@@ -47636,7 +47158,6 @@ func (ec *executionContext) _Server_role(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Server_role(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "ServerRole")
 }
@@ -47660,7 +47181,6 @@ func (ec *executionContext) _Server_status(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Server_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "ServerStatus")
 }
@@ -47684,7 +47204,6 @@ func (ec *executionContext) _Server_votes(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Server_votes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "Boolean")
 }
@@ -47708,7 +47227,6 @@ func (ec *executionContext) _Server_version(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Server_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
 }
@@ -47732,7 +47250,6 @@ func (ec *executionContext) _Server_lastContact(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Server_lastContact(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "Time")
 }
@@ -47756,7 +47273,6 @@ func (ec *executionContext) _Server_problems(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Server_problems(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "String")
 }
@@ -47780,7 +47296,6 @@ func (ec *executionContext) _Server_upgradeNext(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Server_upgradeNext(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Server", field, false, false, "Boolean")
 }
@@ -47804,7 +47319,6 @@ func (ec *executionContext) _ServerInfo_version(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_version(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "String")
 }
@@ -47828,7 +47342,6 @@ func (ec *executionContext) _ServerInfo_clusterUid(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_clusterUid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "ID")
 }
@@ -47852,7 +47365,6 @@ func (ec *executionContext) _ServerInfo_clusterShortId(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_clusterShortId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "String")
 }
@@ -47876,7 +47388,6 @@ func (ec *executionContext) _ServerInfo_epoch(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_epoch(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "String")
 }
@@ -47900,7 +47411,6 @@ func (ec *executionContext) _ServerInfo_revision(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Int64")
 }
@@ -47924,7 +47434,6 @@ func (ec *executionContext) _ServerInfo_cursor(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Cursor")
 }
@@ -47948,7 +47457,6 @@ func (ec *executionContext) _ServerInfo_oldestRevision(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_oldestRevision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Int64")
 }
@@ -47972,7 +47480,6 @@ func (ec *executionContext) _ServerInfo_startedAt(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Time")
 }
@@ -47996,7 +47503,6 @@ func (ec *executionContext) _ServerInfo_heartbeatInterval(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_heartbeatInterval(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Duration")
 }
@@ -48020,7 +47526,6 @@ func (ec *executionContext) _ServerInfo_unhealthyAfter(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_unhealthyAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Duration")
 }
@@ -48044,7 +47549,6 @@ func (ec *executionContext) _ServerInfo_pruneAfter(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServerInfo_pruneAfter(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServerInfo", field, false, false, "Duration")
 }
@@ -48068,7 +47572,6 @@ func (ec *executionContext) _Service_id(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ID")
 }
@@ -48092,7 +47595,6 @@ func (ec *executionContext) _Service_name(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -48116,7 +47618,6 @@ func (ec *executionContext) _Service_instanceId(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_instanceId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ID")
 }
@@ -48140,7 +47641,6 @@ func (ec *executionContext) _Service_instance(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48173,7 +47673,6 @@ func (ec *executionContext) _Service_node(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48206,7 +47705,6 @@ func (ec *executionContext) _Service_ownsInstance(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_ownsInstance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Boolean")
 }
@@ -48230,7 +47728,6 @@ func (ec *executionContext) _Service_announced(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_announced(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Boolean")
 }
@@ -48254,7 +47751,6 @@ func (ec *executionContext) _Service_deployUrl(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_deployUrl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -48278,7 +47774,6 @@ func (ec *executionContext) _Service_sha256(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_sha256(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -48302,7 +47797,6 @@ func (ec *executionContext) _Service_command(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -48326,7 +47820,6 @@ func (ec *executionContext) _Service_envNames(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_envNames(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -48350,7 +47843,6 @@ func (ec *executionContext) _Service_user(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -48374,7 +47866,6 @@ func (ec *executionContext) _Service_dir(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -48398,7 +47889,6 @@ func (ec *executionContext) _Service_port(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -48422,7 +47912,6 @@ func (ec *executionContext) _Service_publish(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_publish(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48431,6 +47920,38 @@ func (ec *executionContext) fieldContext_Service_publish(_ context.Context, fiel
 		IsResolver: false,
 		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
 			return ec.childFields_Published(ctx, field)
+		},
+	}
+	return fc, nil
+}
+
+func (ec *executionContext) _Service_ports(ctx context.Context, field graphql.CollectedField, obj *model.Service) (ret graphql.Marshaler) {
+	return graphql.ResolveField(
+		ctx,
+		ec.OperationContext,
+		field,
+		func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.fieldContext_Service_ports(ctx, field)
+		},
+		func(ctx context.Context) (any, error) {
+			return obj.Ports(), nil
+		},
+		nil,
+		func(ctx context.Context, selections ast.SelectionSet, v []model.PortMapping) graphql.Marshaler {
+			return ec.marshalNPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, selections, v)
+		},
+		true,
+		true,
+	)
+}
+func (ec *executionContext) fieldContext_Service_ports(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
+	fc = &graphql.FieldContext{
+		Object:     "Service",
+		Field:      field,
+		IsMethod:   true,
+		IsResolver: false,
+		Child: func(ctx context.Context, field graphql.CollectedField) (*graphql.FieldContext, error) {
+			return ec.childFields_PortMapping(ctx, field)
 		},
 	}
 	return fc, nil
@@ -48455,7 +47976,6 @@ func (ec *executionContext) _Service_checks(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48488,7 +48008,6 @@ func (ec *executionContext) _Service_checkResults(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_checkResults(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48521,7 +48040,6 @@ func (ec *executionContext) _Service_restart(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48554,7 +48072,6 @@ func (ec *executionContext) _Service_registerWhenStable(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_registerWhenStable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48587,7 +48104,6 @@ func (ec *executionContext) _Service_stableFor(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_stableFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Duration")
 }
@@ -48611,7 +48127,6 @@ func (ec *executionContext) _Service_requireReachable(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_requireReachable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Boolean")
 }
@@ -48635,7 +48150,6 @@ func (ec *executionContext) _Service_drainFor(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_drainFor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Duration")
 }
@@ -48659,7 +48173,6 @@ func (ec *executionContext) _Service_drainUntil(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_drainUntil(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -48683,7 +48196,6 @@ func (ec *executionContext) _Service_notRegisteredBecause(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_notRegisteredBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "String")
 }
@@ -48707,7 +48219,6 @@ func (ec *executionContext) _Service_withheld(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_withheld(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "Boolean")
 }
@@ -48731,7 +48242,6 @@ func (ec *executionContext) _Service_registrationProblems(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_registrationProblems(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "String")
 }
@@ -48755,7 +48265,6 @@ func (ec *executionContext) _Service_status(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ServiceStatus")
 }
@@ -48779,7 +48288,6 @@ func (ec *executionContext) _Service_statusReason(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -48803,7 +48311,6 @@ func (ec *executionContext) _Service_health(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_health(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, true, true, "ServiceHealth")
 }
@@ -48827,7 +48334,6 @@ func (ec *executionContext) _Service_reportedHealth(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_reportedHealth(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "ServiceHealth")
 }
@@ -48851,7 +48357,6 @@ func (ec *executionContext) _Service_healthReason(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_healthReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -48875,7 +48380,6 @@ func (ec *executionContext) _Service_unhealthyBecause(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_unhealthyBecause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -48908,7 +48412,6 @@ func (ec *executionContext) _Service_desired(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "DesiredStatus")
 }
@@ -48932,7 +48435,6 @@ func (ec *executionContext) _Service_generation(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int64")
 }
@@ -48956,7 +48458,6 @@ func (ec *executionContext) _Service_restarts(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_restarts(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -48980,7 +48481,6 @@ func (ec *executionContext) _Service_pid(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_pid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -49004,7 +48504,6 @@ func (ec *executionContext) _Service_exitCode(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_exitCode(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int")
 }
@@ -49028,7 +48527,6 @@ func (ec *executionContext) _Service_createdAt(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -49052,7 +48550,6 @@ func (ec *executionContext) _Service_startedAt(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -49076,7 +48573,6 @@ func (ec *executionContext) _Service_endedAt(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -49100,7 +48596,6 @@ func (ec *executionContext) _Service_removedAt(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_removedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Time")
 }
@@ -49124,7 +48619,6 @@ func (ec *executionContext) _Service_revision(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "Int64")
 }
@@ -49149,7 +48643,6 @@ func (ec *executionContext) _Service_changes(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -49193,7 +48686,6 @@ func (ec *executionContext) _Service_stopSignal(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Service", field, false, false, "String")
 }
@@ -49217,7 +48709,6 @@ func (ec *executionContext) _Service_replica(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_replica(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -49250,7 +48741,6 @@ func (ec *executionContext) _Service_why(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_why(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -49283,7 +48773,6 @@ func (ec *executionContext) _Service_runtime(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Service_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Service",
@@ -49316,7 +48805,6 @@ func (ec *executionContext) _ServiceAssignment_id(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "ID")
 }
@@ -49340,7 +48828,6 @@ func (ec *executionContext) _ServiceAssignment_generation(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_generation(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Int64")
 }
@@ -49364,7 +48851,6 @@ func (ec *executionContext) _ServiceAssignment_name(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49388,7 +48874,6 @@ func (ec *executionContext) _ServiceAssignment_desired(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_desired(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "DesiredStatus")
 }
@@ -49412,7 +48897,6 @@ func (ec *executionContext) _ServiceAssignment_ended(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_ended(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
 }
@@ -49436,7 +48920,6 @@ func (ec *executionContext) _ServiceAssignment_announced(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_announced(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
 }
@@ -49460,7 +48943,6 @@ func (ec *executionContext) _ServiceAssignment_deployUrl(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_deployUrl(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49484,7 +48966,6 @@ func (ec *executionContext) _ServiceAssignment_sha256(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_sha256(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49508,7 +48989,6 @@ func (ec *executionContext) _ServiceAssignment_command(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_command(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49532,7 +49012,6 @@ func (ec *executionContext) _ServiceAssignment_env(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_env(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Map")
 }
@@ -49556,7 +49035,6 @@ func (ec *executionContext) _ServiceAssignment_user(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_user(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49580,7 +49058,6 @@ func (ec *executionContext) _ServiceAssignment_dir(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_dir(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49604,7 +49081,6 @@ func (ec *executionContext) _ServiceAssignment_port(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_port(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Int")
 }
@@ -49628,7 +49104,6 @@ func (ec *executionContext) _ServiceAssignment_publish(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_publish(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -49661,7 +49136,6 @@ func (ec *executionContext) _ServiceAssignment_checks(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_checks(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -49694,7 +49168,6 @@ func (ec *executionContext) _ServiceAssignment_restart(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_restart(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -49727,7 +49200,6 @@ func (ec *executionContext) _ServiceAssignment_drain(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_drain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Duration")
 }
@@ -49751,7 +49223,6 @@ func (ec *executionContext) _ServiceAssignment_missingEnv(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_missingEnv(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49775,7 +49246,6 @@ func (ec *executionContext) _ServiceAssignment_record(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_record(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49799,7 +49269,6 @@ func (ec *executionContext) _ServiceAssignment_stopSignal(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_stopSignal(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "String")
 }
@@ -49823,7 +49292,6 @@ func (ec *executionContext) _ServiceAssignment_sharedPort(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_sharedPort(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "ID")
 }
@@ -49847,7 +49315,6 @@ func (ec *executionContext) _ServiceAssignment_standby(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_standby(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceAssignment", field, false, false, "Boolean")
 }
@@ -49871,7 +49338,6 @@ func (ec *executionContext) _ServiceAssignment_runtime(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceAssignment_runtime(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceAssignment",
@@ -49904,7 +49370,6 @@ func (ec *executionContext) _ServiceChange_type(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "EventType")
 }
@@ -49928,7 +49393,6 @@ func (ec *executionContext) _ServiceChange_cursor(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, true, false, "Cursor")
 }
@@ -49952,7 +49416,6 @@ func (ec *executionContext) _ServiceChange_revision(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "Int64")
 }
@@ -49976,7 +49439,6 @@ func (ec *executionContext) _ServiceChange_at(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "Time")
 }
@@ -50000,7 +49462,6 @@ func (ec *executionContext) _ServiceChange_kind(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, true, false, "ChangeKind")
 }
@@ -50024,7 +49485,6 @@ func (ec *executionContext) _ServiceChange_reason(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -50048,7 +49508,6 @@ func (ec *executionContext) _ServiceChange_actor(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_actor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -50072,7 +49531,6 @@ func (ec *executionContext) _ServiceChange_actorKey(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_actorKey(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "ID")
 }
@@ -50096,7 +49554,6 @@ func (ec *executionContext) _ServiceChange_actorAddr(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_actorAddr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -50120,7 +49577,6 @@ func (ec *executionContext) _ServiceChange_previousStatus(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_previousStatus(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -50144,7 +49600,6 @@ func (ec *executionContext) _ServiceChange_status(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "String")
 }
@@ -50168,7 +49623,6 @@ func (ec *executionContext) _ServiceChange_left(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_left(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceChange", field, false, false, "Boolean")
 }
@@ -50192,7 +49646,6 @@ func (ec *executionContext) _ServiceChange_service(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceChange_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceChange",
@@ -50225,7 +49678,6 @@ func (ec *executionContext) _ServiceConnection_edges(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceConnection",
@@ -50258,7 +49710,6 @@ func (ec *executionContext) _ServiceConnection_pageInfo(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceConnection",
@@ -50291,7 +49742,6 @@ func (ec *executionContext) _ServiceConnection_totalCount(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceConnection", field, true, false, "Int")
 }
@@ -50315,7 +49765,6 @@ func (ec *executionContext) _ServiceEdge_cursor(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("ServiceEdge", field, false, false, "String")
 }
@@ -50339,7 +49788,6 @@ func (ec *executionContext) _ServiceEdge_node(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_ServiceEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "ServiceEdge",
@@ -50372,7 +49820,6 @@ func (ec *executionContext) _SetVolumeBackupKeyPayload_key(ctx context.Context, 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_SetVolumeBackupKeyPayload_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("SetVolumeBackupKeyPayload", field, false, false, "String")
 }
@@ -50396,7 +49843,6 @@ func (ec *executionContext) _SetVolumeBackupKeyPayload_revision(ctx context.Cont
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_SetVolumeBackupKeyPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("SetVolumeBackupKeyPayload", field, false, false, "Int64")
 }
@@ -50420,7 +49866,6 @@ func (ec *executionContext) _StartAppPayload_app(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_StartAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StartAppPayload",
@@ -50453,7 +49898,6 @@ func (ec *executionContext) _StartAppPayload_revision(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StartAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StartAppPayload", field, false, false, "Int64")
 }
@@ -50477,7 +49921,6 @@ func (ec *executionContext) _StartInstancePayload_instance(ctx context.Context, 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_StartInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StartInstancePayload",
@@ -50510,7 +49953,6 @@ func (ec *executionContext) _StartInstancePayload_revision(ctx context.Context, 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StartInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StartInstancePayload", field, false, false, "Int64")
 }
@@ -50534,7 +49976,6 @@ func (ec *executionContext) _StartServicePayload_service(ctx context.Context, fi
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_StartServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StartServicePayload",
@@ -50567,7 +50008,6 @@ func (ec *executionContext) _StartServicePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StartServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StartServicePayload", field, false, false, "Int64")
 }
@@ -50591,7 +50031,6 @@ func (ec *executionContext) _State_cursor(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("State", field, false, false, "Cursor")
 }
@@ -50615,7 +50054,6 @@ func (ec *executionContext) _State_at(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("State", field, false, false, "Time")
 }
@@ -50640,7 +50078,6 @@ func (ec *executionContext) _State_node(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_node(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50685,7 +50122,6 @@ func (ec *executionContext) _State_nodes(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_nodes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50730,7 +50166,6 @@ func (ec *executionContext) _State_instance(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_instance(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50775,7 +50210,6 @@ func (ec *executionContext) _State_instances(ctx context.Context, field graphql.
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_instances(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50820,7 +50254,6 @@ func (ec *executionContext) _State_service(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_service(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50865,7 +50298,6 @@ func (ec *executionContext) _State_services(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_services(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50910,7 +50342,6 @@ func (ec *executionContext) _State_app(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_app(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -50955,7 +50386,6 @@ func (ec *executionContext) _State_apps(ctx context.Context, field graphql.Colle
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_apps(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -51000,7 +50430,6 @@ func (ec *executionContext) _State_volumes(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_volumes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -51045,7 +50474,6 @@ func (ec *executionContext) _State_volumeRecords(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_volumeRecords(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -51090,7 +50518,6 @@ func (ec *executionContext) _State_volumeJobs(ctx context.Context, field graphql
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_volumeJobs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -51135,7 +50562,6 @@ func (ec *executionContext) _State_why(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_why(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -51180,7 +50606,6 @@ func (ec *executionContext) _State_usageHistory(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_State_usageHistory(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "State",
@@ -51224,7 +50649,6 @@ func (ec *executionContext) _StatusCount_status(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StatusCount_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StatusCount", field, false, false, "String")
 }
@@ -51248,7 +50672,6 @@ func (ec *executionContext) _StatusCount_count(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StatusCount_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StatusCount", field, false, false, "Int")
 }
@@ -51272,7 +50695,6 @@ func (ec *executionContext) _StopAppPayload_app(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_StopAppPayload_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StopAppPayload",
@@ -51305,7 +50727,6 @@ func (ec *executionContext) _StopAppPayload_revision(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StopAppPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StopAppPayload", field, false, false, "Int64")
 }
@@ -51329,7 +50750,6 @@ func (ec *executionContext) _StopInstancePayload_instance(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_StopInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StopInstancePayload",
@@ -51362,7 +50782,6 @@ func (ec *executionContext) _StopInstancePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StopInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StopInstancePayload", field, false, false, "Int64")
 }
@@ -51386,7 +50805,6 @@ func (ec *executionContext) _StopServicePayload_service(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_StopServicePayload_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "StopServicePayload",
@@ -51419,7 +50837,6 @@ func (ec *executionContext) _StopServicePayload_revision(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_StopServicePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("StopServicePayload", field, false, false, "Int64")
 }
@@ -51462,7 +50879,6 @@ func (ec *executionContext) _Subscription_healthChanges(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_healthChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51525,7 +50941,6 @@ func (ec *executionContext) _Subscription_nodeChanges(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_nodeChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51588,7 +51003,6 @@ func (ec *executionContext) _Subscription_instanceChanges(ctx context.Context, f
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_instanceChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51651,7 +51065,6 @@ func (ec *executionContext) _Subscription_instanceLogs(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_instanceLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51714,7 +51127,6 @@ func (ec *executionContext) _Subscription_serviceChanges(ctx context.Context, fi
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_serviceChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51777,7 +51189,6 @@ func (ec *executionContext) _Subscription_serviceLogs(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_serviceLogs(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51840,7 +51251,6 @@ func (ec *executionContext) _Subscription_appChanges(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_appChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51903,7 +51313,6 @@ func (ec *executionContext) _Subscription_registrationChanges(ctx context.Contex
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_registrationChanges(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -51966,7 +51375,6 @@ func (ec *executionContext) _Subscription_overview(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_overview(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -52029,7 +51437,6 @@ func (ec *executionContext) _Subscription_usageHistory(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_usageHistory(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -52092,7 +51499,6 @@ func (ec *executionContext) _Subscription_agentRequests(ctx context.Context, fie
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Subscription_agentRequests(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Subscription",
@@ -52136,7 +51542,6 @@ func (ec *executionContext) _Summary_kind(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "ChangeKind")
 }
@@ -52160,7 +51565,6 @@ func (ec *executionContext) _Summary_id(ctx context.Context, field graphql.Colle
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "ID")
 }
@@ -52184,7 +51588,6 @@ func (ec *executionContext) _Summary_name(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
 }
@@ -52208,7 +51611,6 @@ func (ec *executionContext) _Summary_state(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
 }
@@ -52232,7 +51634,6 @@ func (ec *executionContext) _Summary_severity(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Severity")
 }
@@ -52256,7 +51657,6 @@ func (ec *executionContext) _Summary_stale(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_stale(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Boolean")
 }
@@ -52280,7 +51680,6 @@ func (ec *executionContext) _Summary_reason(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
 }
@@ -52304,7 +51703,6 @@ func (ec *executionContext) _Summary_nodeId(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "ID")
 }
@@ -52328,7 +51726,6 @@ func (ec *executionContext) _Summary_instanceId(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_instanceId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "ID")
 }
@@ -52352,7 +51749,6 @@ func (ec *executionContext) _Summary_appId(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "ID")
 }
@@ -52376,7 +51772,6 @@ func (ec *executionContext) _Summary_image(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_image(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
 }
@@ -52400,7 +51795,6 @@ func (ec *executionContext) _Summary_address(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_address(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "String")
 }
@@ -52424,7 +51818,6 @@ func (ec *executionContext) _Summary_release(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_release(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -52448,7 +51841,6 @@ func (ec *executionContext) _Summary_ready(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_ready(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -52472,7 +51864,6 @@ func (ec *executionContext) _Summary_count(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_count(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -52496,7 +51887,6 @@ func (ec *executionContext) _Summary_cpuPercent(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -52520,7 +51910,6 @@ func (ec *executionContext) _Summary_cpuCapacity(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_cpuCapacity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -52544,7 +51933,6 @@ func (ec *executionContext) _Summary_memoryMb(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -52568,7 +51956,6 @@ func (ec *executionContext) _Summary_memoryCapacityMb(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Summary_memoryCapacityMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Summary", field, false, false, "Int")
 }
@@ -52592,7 +51979,6 @@ func (ec *executionContext) _TerminateInstancePayload_instance(ctx context.Conte
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_TerminateInstancePayload_instance(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TerminateInstancePayload",
@@ -52625,7 +52011,6 @@ func (ec *executionContext) _TerminateInstancePayload_revision(ctx context.Conte
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TerminateInstancePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TerminateInstancePayload", field, false, false, "Int64")
 }
@@ -52649,7 +52034,6 @@ func (ec *executionContext) _TimelineConnection_edges(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TimelineConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TimelineConnection",
@@ -52682,7 +52066,6 @@ func (ec *executionContext) _TimelineConnection_pageInfo(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TimelineConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TimelineConnection",
@@ -52715,7 +52098,6 @@ func (ec *executionContext) _TimelineEdge_cursor(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TimelineEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TimelineEdge", field, false, false, "String")
 }
@@ -52739,7 +52121,6 @@ func (ec *executionContext) _TimelineEdge_node(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TimelineEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TimelineEdge",
@@ -52772,7 +52153,6 @@ func (ec *executionContext) _TimelineEntry_at(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TimelineEntry_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TimelineEntry", field, false, false, "Time")
 }
@@ -52796,7 +52176,6 @@ func (ec *executionContext) _TimelineEntry_change(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_TimelineEntry_change(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TimelineEntry",
@@ -52829,7 +52208,6 @@ func (ec *executionContext) _TimelineEntry_audit(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_TimelineEntry_audit(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "TimelineEntry",
@@ -52862,7 +52240,6 @@ func (ec *executionContext) _TokenUse_nodeId(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TokenUse_nodeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "ID")
 }
@@ -52886,7 +52263,6 @@ func (ec *executionContext) _TokenUse_key(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TokenUse_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "ID")
 }
@@ -52910,7 +52286,6 @@ func (ec *executionContext) _TokenUse_at(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TokenUse_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "Time")
 }
@@ -52934,7 +52309,6 @@ func (ec *executionContext) _TokenUse_addr(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_TokenUse_addr(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("TokenUse", field, false, false, "String")
 }
@@ -52958,7 +52332,6 @@ func (ec *executionContext) _UncordonNodePayload_node(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_UncordonNodePayload_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "UncordonNodePayload",
@@ -52991,7 +52364,6 @@ func (ec *executionContext) _UncordonNodePayload_revision(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_UncordonNodePayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("UncordonNodePayload", field, false, false, "Int64")
 }
@@ -53015,7 +52387,6 @@ func (ec *executionContext) _Usage_cpuPercent(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Usage_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Float")
 }
@@ -53039,7 +52410,6 @@ func (ec *executionContext) _Usage_memoryMb(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Usage_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Int")
 }
@@ -53063,7 +52433,6 @@ func (ec *executionContext) _Usage_memoryPeakMb(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Usage_memoryPeakMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Int")
 }
@@ -53087,7 +52456,6 @@ func (ec *executionContext) _Usage_diskMb(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Usage_diskMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Int")
 }
@@ -53111,7 +52479,6 @@ func (ec *executionContext) _Usage_diskAt(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Usage_diskAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Time")
 }
@@ -53135,7 +52502,6 @@ func (ec *executionContext) _Usage_at(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Usage_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Usage", field, false, false, "Time")
 }
@@ -53159,7 +52525,6 @@ func (ec *executionContext) _UsageHistory_step(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_UsageHistory_step(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("UsageHistory", field, false, false, "Duration")
 }
@@ -53183,7 +52548,6 @@ func (ec *executionContext) _UsageHistory_points(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_UsageHistory_points(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "UsageHistory",
@@ -53216,7 +52580,6 @@ func (ec *executionContext) _UsagePoint_at(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_UsagePoint_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("UsagePoint", field, false, false, "Time")
 }
@@ -53240,7 +52603,6 @@ func (ec *executionContext) _UsagePoint_cpuPercent(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_UsagePoint_cpuPercent(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("UsagePoint", field, false, false, "Float")
 }
@@ -53264,7 +52626,6 @@ func (ec *executionContext) _UsagePoint_memoryMb(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_UsagePoint_memoryMb(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("UsagePoint", field, false, false, "Int")
 }
@@ -53288,7 +52649,6 @@ func (ec *executionContext) _Verification_restorable(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Verification_restorable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "Boolean")
 }
@@ -53312,7 +52672,6 @@ func (ec *executionContext) _Verification_checked(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Verification_checked(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "Boolean")
 }
@@ -53336,7 +52695,6 @@ func (ec *executionContext) _Verification_backup(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Verification_backup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "String")
 }
@@ -53360,7 +52718,6 @@ func (ec *executionContext) _Verification_dataAt(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Verification_dataAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "Time")
 }
@@ -53384,7 +52741,6 @@ func (ec *executionContext) _Verification_at(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Verification_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "Time")
 }
@@ -53408,7 +52764,6 @@ func (ec *executionContext) _Verification_took(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Verification_took(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "Duration")
 }
@@ -53432,7 +52787,6 @@ func (ec *executionContext) _Verification_reason(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Verification_reason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Verification", field, false, false, "String")
 }
@@ -53456,7 +52810,6 @@ func (ec *executionContext) _VerifyFeedPayload_findings(ctx context.Context, fie
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VerifyFeedPayload_findings(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VerifyFeedPayload",
@@ -53489,7 +52842,6 @@ func (ec *executionContext) _VerifyVolumeBackupPayload_job(ctx context.Context, 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_VerifyVolumeBackupPayload_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VerifyVolumeBackupPayload",
@@ -53522,7 +52874,6 @@ func (ec *executionContext) _VerifyVolumeBackupPayload_revision(ctx context.Cont
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VerifyVolumeBackupPayload_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VerifyVolumeBackupPayload", field, false, false, "Int64")
 }
@@ -53546,7 +52897,6 @@ func (ec *executionContext) _Volume_name(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, false, false, "String")
 }
@@ -53570,7 +52920,6 @@ func (ec *executionContext) _Volume_node(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Volume",
@@ -53603,7 +52952,6 @@ func (ec *executionContext) _Volume_removing(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_removing(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, false, false, "Boolean")
 }
@@ -53627,7 +52975,6 @@ func (ec *executionContext) _Volume_instances(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_instances(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Volume",
@@ -53660,7 +53007,6 @@ func (ec *executionContext) _Volume_id(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, false, false, "String")
 }
@@ -53684,7 +53030,6 @@ func (ec *executionContext) _Volume_status(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, false, false, "VolumeStatus")
 }
@@ -53708,7 +53053,6 @@ func (ec *executionContext) _Volume_owner(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_owner(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, true, true, "String")
 }
@@ -53732,7 +53076,6 @@ func (ec *executionContext) _Volume_apps(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_apps(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, true, true, "String")
 }
@@ -53756,7 +53099,6 @@ func (ec *executionContext) _Volume_size(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Volume", field, true, true, "Int64")
 }
@@ -53780,7 +53122,6 @@ func (ec *executionContext) _Volume_lastBackup(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Volume_lastBackup(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Volume",
@@ -53813,7 +53154,6 @@ func (ec *executionContext) _VolumeAssignment_name(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeAssignment_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "String")
 }
@@ -53837,7 +53177,6 @@ func (ec *executionContext) _VolumeAssignment_id(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeAssignment_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "String")
 }
@@ -53861,7 +53200,6 @@ func (ec *executionContext) _VolumeAssignment_new(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeAssignment_new(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "Boolean")
 }
@@ -53885,7 +53223,6 @@ func (ec *executionContext) _VolumeAssignment_mayBeEmpty(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeAssignment_mayBeEmpty(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "Boolean")
 }
@@ -53909,7 +53246,6 @@ func (ec *executionContext) _VolumeAssignment_superseded(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeAssignment_superseded(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeAssignment", field, false, false, "Boolean")
 }
@@ -53933,7 +53269,6 @@ func (ec *executionContext) _VolumeBackup_id(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeBackup_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "String")
 }
@@ -53957,7 +53292,6 @@ func (ec *executionContext) _VolumeBackup_at(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeBackup_at(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Time")
 }
@@ -53981,7 +53315,6 @@ func (ec *executionContext) _VolumeBackup_size(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeBackup_size(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "Int64")
 }
@@ -54005,7 +53338,6 @@ func (ec *executionContext) _VolumeBackup_volumeId(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeBackup_volumeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeBackup", field, false, false, "String")
 }
@@ -54029,7 +53361,6 @@ func (ec *executionContext) _VolumeConnection_edges(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeConnection",
@@ -54062,7 +53393,6 @@ func (ec *executionContext) _VolumeConnection_pageInfo(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeConnection",
@@ -54095,7 +53425,6 @@ func (ec *executionContext) _VolumeConnection_totalCount(ctx context.Context, fi
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeConnection", field, true, false, "Int")
 }
@@ -54119,7 +53448,6 @@ func (ec *executionContext) _VolumeEdge_cursor(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeEdge", field, false, false, "String")
 }
@@ -54143,7 +53471,6 @@ func (ec *executionContext) _VolumeEdge_node(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeEdge",
@@ -54176,7 +53503,6 @@ func (ec *executionContext) _VolumeJob_id(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJob_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ID")
 }
@@ -54200,7 +53526,6 @@ func (ec *executionContext) _VolumeJob_kind(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJob_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "VolumeJobKind")
 }
@@ -54224,7 +53549,6 @@ func (ec *executionContext) _VolumeJob_status(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJob_status(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "VolumeJobStatus")
 }
@@ -54248,7 +53572,6 @@ func (ec *executionContext) _VolumeJob_statusReason(ctx context.Context, field g
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJob_statusReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "String")
 }
@@ -54272,7 +53595,6 @@ func (ec *executionContext) _VolumeJob_node(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJob_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ID")
 }
@@ -54296,7 +53618,6 @@ func (ec *executionContext) _VolumeJob_appId(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJob_appId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "ID")
 }
@@ -54320,7 +53641,6 @@ func (ec *executionContext) _VolumeJob_volumes(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJob_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeJob",
@@ -54353,7 +53673,6 @@ func (ec *executionContext) _VolumeJob_paused(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJob_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Duration")
 }
@@ -54377,7 +53696,6 @@ func (ec *executionContext) _VolumeJob_createdAt(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJob_createdAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Time")
 }
@@ -54401,7 +53719,6 @@ func (ec *executionContext) _VolumeJob_startedAt(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJob_startedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Time")
 }
@@ -54425,7 +53742,6 @@ func (ec *executionContext) _VolumeJob_endedAt(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJob_endedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Time")
 }
@@ -54449,7 +53765,6 @@ func (ec *executionContext) _VolumeJob_revision(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJob_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJob", field, false, false, "Int64")
 }
@@ -54473,7 +53788,6 @@ func (ec *executionContext) _VolumeJobConnection_edges(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJobConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeJobConnection",
@@ -54506,7 +53820,6 @@ func (ec *executionContext) _VolumeJobConnection_pageInfo(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJobConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeJobConnection",
@@ -54539,7 +53852,6 @@ func (ec *executionContext) _VolumeJobConnection_totalCount(ctx context.Context,
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJobConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJobConnection", field, true, false, "Int")
 }
@@ -54563,7 +53875,6 @@ func (ec *executionContext) _VolumeJobEdge_cursor(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJobEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeJobEdge", field, false, false, "String")
 }
@@ -54587,7 +53898,6 @@ func (ec *executionContext) _VolumeJobEdge_node(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeJobEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeJobEdge",
@@ -54620,7 +53930,6 @@ func (ec *executionContext) _VolumeMount_name(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeMount_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -54644,7 +53953,6 @@ func (ec *executionContext) _VolumeMount_hostPath(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeMount_hostPath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -54668,7 +53976,6 @@ func (ec *executionContext) _VolumeMount_path(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeMount_path(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -54692,7 +53999,6 @@ func (ec *executionContext) _VolumeMount_readOnly(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeMount_readOnly(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "Boolean")
 }
@@ -54716,7 +54022,6 @@ func (ec *executionContext) _VolumeMount_subpath(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeMount_subpath(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeMount", field, false, false, "String")
 }
@@ -54740,7 +54045,6 @@ func (ec *executionContext) _VolumeRecord_name(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecord_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
 }
@@ -54764,7 +54068,6 @@ func (ec *executionContext) _VolumeRecord_app(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecord_app(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
 }
@@ -54788,7 +54091,6 @@ func (ec *executionContext) _VolumeRecord_every(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecord_every(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Duration")
 }
@@ -54812,7 +54114,6 @@ func (ec *executionContext) _VolumeRecord_backups(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecord_backups(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeRecord",
@@ -54845,7 +54146,6 @@ func (ec *executionContext) _VolumeRecord_attemptedAt(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecord_attemptedAt(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Time")
 }
@@ -54869,7 +54169,6 @@ func (ec *executionContext) _VolumeRecord_failure(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecord_failure(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
 }
@@ -54893,7 +54192,6 @@ func (ec *executionContext) _VolumeRecord_verification(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecord_verification(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeRecord",
@@ -54926,7 +54224,6 @@ func (ec *executionContext) _VolumeRecord_kept(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecord_kept(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeRecord",
@@ -54959,7 +54256,6 @@ func (ec *executionContext) _VolumeRecord_revision(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecord_revision(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Int64")
 }
@@ -54983,7 +54279,6 @@ func (ec *executionContext) _VolumeRecord_volumeId(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecord_volumeId(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
 }
@@ -55007,7 +54302,6 @@ func (ec *executionContext) _VolumeRecord_owner(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecord_owner(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "String")
 }
@@ -55031,7 +54325,6 @@ func (ec *executionContext) _VolumeRecord_paused(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecord_paused(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecord", field, false, false, "Duration")
 }
@@ -55055,7 +54348,6 @@ func (ec *executionContext) _VolumeRecordConnection_edges(ctx context.Context, f
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecordConnection_edges(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeRecordConnection",
@@ -55088,7 +54380,6 @@ func (ec *executionContext) _VolumeRecordConnection_pageInfo(ctx context.Context
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecordConnection_pageInfo(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeRecordConnection",
@@ -55121,7 +54412,6 @@ func (ec *executionContext) _VolumeRecordConnection_totalCount(ctx context.Conte
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecordConnection_totalCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecordConnection", field, true, false, "Int")
 }
@@ -55145,7 +54435,6 @@ func (ec *executionContext) _VolumeRecordEdge_cursor(ctx context.Context, field 
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecordEdge_cursor(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeRecordEdge", field, false, false, "String")
 }
@@ -55169,7 +54458,6 @@ func (ec *executionContext) _VolumeRecordEdge_node(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeRecordEdge_node(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeRecordEdge",
@@ -55202,7 +54490,6 @@ func (ec *executionContext) _VolumeTask_job(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeTask_job(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "ID")
 }
@@ -55226,7 +54513,6 @@ func (ec *executionContext) _VolumeTask_kind(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeTask_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "VolumeTaskKind")
 }
@@ -55250,7 +54536,6 @@ func (ec *executionContext) _VolumeTask_volumes(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeTask_volumes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeTask",
@@ -55283,7 +54568,6 @@ func (ec *executionContext) _VolumeTask_key(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeTask_key(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
 }
@@ -55307,7 +54591,6 @@ func (ec *executionContext) _VolumeTask_now(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeTask_now(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "Time")
 }
@@ -55331,7 +54614,6 @@ func (ec *executionContext) _VolumeTask_policy(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeTask_policy(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "VolumeTask",
@@ -55364,7 +54646,6 @@ func (ec *executionContext) _VolumeTask_service(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeTask_service(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "ID")
 }
@@ -55388,7 +54669,6 @@ func (ec *executionContext) _VolumeTask_retain(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_VolumeTask_retain(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("VolumeTask", field, false, false, "String")
 }
@@ -55412,7 +54692,6 @@ func (ec *executionContext) _Warning_code(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Warning_code(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Warning", field, false, false, "String")
 }
@@ -55436,7 +54715,6 @@ func (ec *executionContext) _Warning_message(ctx context.Context, field graphql.
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Warning_message(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Warning", field, false, false, "String")
 }
@@ -55460,7 +54738,6 @@ func (ec *executionContext) _Warning_avoid(ctx context.Context, field graphql.Co
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Warning_avoid(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Warning", field, false, false, "String")
 }
@@ -55484,7 +54761,6 @@ func (ec *executionContext) _Warning_acknowledge(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Warning_acknowledge(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Warning", field, false, false, "String")
 }
@@ -55508,7 +54784,6 @@ func (ec *executionContext) _Why_kind(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "ChangeKind")
 }
@@ -55532,7 +54807,6 @@ func (ec *executionContext) _Why_id(ctx context.Context, field graphql.Collected
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_id(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "ID")
 }
@@ -55556,7 +54830,6 @@ func (ec *executionContext) _Why_name(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "String")
 }
@@ -55580,7 +54853,6 @@ func (ec *executionContext) _Why_state(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_state(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "String")
 }
@@ -55604,7 +54876,6 @@ func (ec *executionContext) _Why_severity(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_severity(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "Severity")
 }
@@ -55628,7 +54899,6 @@ func (ec *executionContext) _Why_stale(ctx context.Context, field graphql.Collec
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_stale(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "Boolean")
 }
@@ -55652,7 +54922,6 @@ func (ec *executionContext) _Why_well(ctx context.Context, field graphql.Collect
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_well(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "Boolean")
 }
@@ -55676,7 +54945,6 @@ func (ec *executionContext) _Why_summary(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_summary(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "String")
 }
@@ -55700,7 +54968,6 @@ func (ec *executionContext) _Why_because(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_because(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "String")
 }
@@ -55724,7 +54991,6 @@ func (ec *executionContext) _Why_evidence(ctx context.Context, field graphql.Col
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_evidence(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Why",
@@ -55757,7 +55023,6 @@ func (ec *executionContext) _Why_cause(ctx context.Context, field graphql.Collec
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_cause(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Why",
@@ -55790,7 +55055,6 @@ func (ec *executionContext) _Why_remedies(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_remedies(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Why",
@@ -55824,7 +55088,6 @@ func (ec *executionContext) _Why_problems(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_problems(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Why",
@@ -55868,7 +55131,6 @@ func (ec *executionContext) _Why_problemCount(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_problemCount(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("Why", field, false, false, "Int")
 }
@@ -55893,7 +55155,6 @@ func (ec *executionContext) _Why_changes(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext_Why_changes(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "Why",
@@ -55937,7 +55198,6 @@ func (ec *executionContext) ___Directive_name(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Directive_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, false, false, "String")
 }
@@ -55961,7 +55221,6 @@ func (ec *executionContext) ___Directive_description(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Directive_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, true, false, "String")
 }
@@ -55985,7 +55244,6 @@ func (ec *executionContext) ___Directive_isRepeatable(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Directive_isRepeatable(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, false, false, "Boolean")
 }
@@ -56009,7 +55267,6 @@ func (ec *executionContext) ___Directive_locations(ctx context.Context, field gr
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Directive_locations(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Directive", field, false, false, "__DirectiveLocation")
 }
@@ -56034,7 +55291,6 @@ func (ec *executionContext) ___Directive_args(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Directive_args(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Directive",
@@ -56078,7 +55334,6 @@ func (ec *executionContext) ___EnumValue_name(ctx context.Context, field graphql
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___EnumValue_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, false, false, "String")
 }
@@ -56102,7 +55357,6 @@ func (ec *executionContext) ___EnumValue_description(ctx context.Context, field 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___EnumValue_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, true, false, "String")
 }
@@ -56126,7 +55380,6 @@ func (ec *executionContext) ___EnumValue_isDeprecated(ctx context.Context, field
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___EnumValue_isDeprecated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, true, false, "Boolean")
 }
@@ -56150,7 +55403,6 @@ func (ec *executionContext) ___EnumValue_deprecationReason(ctx context.Context, 
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___EnumValue_deprecationReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__EnumValue", field, true, false, "String")
 }
@@ -56174,7 +55426,6 @@ func (ec *executionContext) ___Field_name(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Field_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, false, false, "String")
 }
@@ -56198,7 +55449,6 @@ func (ec *executionContext) ___Field_description(ctx context.Context, field grap
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Field_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, true, false, "String")
 }
@@ -56223,7 +55473,6 @@ func (ec *executionContext) ___Field_args(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Field_args(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Field",
@@ -56267,7 +55516,6 @@ func (ec *executionContext) ___Field_type(ctx context.Context, field graphql.Col
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Field_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Field",
@@ -56300,7 +55548,6 @@ func (ec *executionContext) ___Field_isDeprecated(ctx context.Context, field gra
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Field_isDeprecated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, true, false, "Boolean")
 }
@@ -56324,7 +55571,6 @@ func (ec *executionContext) ___Field_deprecationReason(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Field_deprecationReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Field", field, true, false, "String")
 }
@@ -56348,7 +55594,6 @@ func (ec *executionContext) ___InputValue_name(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___InputValue_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, false, false, "String")
 }
@@ -56372,7 +55617,6 @@ func (ec *executionContext) ___InputValue_description(ctx context.Context, field
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___InputValue_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, true, false, "String")
 }
@@ -56396,7 +55640,6 @@ func (ec *executionContext) ___InputValue_type(ctx context.Context, field graphq
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___InputValue_type(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__InputValue",
@@ -56429,7 +55672,6 @@ func (ec *executionContext) ___InputValue_defaultValue(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___InputValue_defaultValue(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, false, false, "String")
 }
@@ -56453,7 +55695,6 @@ func (ec *executionContext) ___InputValue_isDeprecated(ctx context.Context, fiel
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___InputValue_isDeprecated(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, true, false, "Boolean")
 }
@@ -56477,7 +55718,6 @@ func (ec *executionContext) ___InputValue_deprecationReason(ctx context.Context,
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___InputValue_deprecationReason(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__InputValue", field, true, false, "String")
 }
@@ -56501,7 +55741,6 @@ func (ec *executionContext) ___Schema_description(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Schema_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Schema", field, true, false, "String")
 }
@@ -56525,7 +55764,6 @@ func (ec *executionContext) ___Schema_types(ctx context.Context, field graphql.C
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Schema_types(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -56558,7 +55796,6 @@ func (ec *executionContext) ___Schema_queryType(ctx context.Context, field graph
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Schema_queryType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -56591,7 +55828,6 @@ func (ec *executionContext) ___Schema_mutationType(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Schema_mutationType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -56624,7 +55860,6 @@ func (ec *executionContext) ___Schema_subscriptionType(ctx context.Context, fiel
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Schema_subscriptionType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -56657,7 +55892,6 @@ func (ec *executionContext) ___Schema_directives(ctx context.Context, field grap
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Schema_directives(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Schema",
@@ -56690,7 +55924,6 @@ func (ec *executionContext) ___Type_kind(ctx context.Context, field graphql.Coll
 		true,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_kind(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "__TypeKind")
 }
@@ -56714,7 +55947,6 @@ func (ec *executionContext) ___Type_name(ctx context.Context, field graphql.Coll
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_name(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "String")
 }
@@ -56738,7 +55970,6 @@ func (ec *executionContext) ___Type_description(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_description(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "String")
 }
@@ -56762,7 +55993,6 @@ func (ec *executionContext) ___Type_specifiedByURL(ctx context.Context, field gr
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_specifiedByURL(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "String")
 }
@@ -56787,7 +56017,6 @@ func (ec *executionContext) ___Type_fields(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_fields(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -56831,7 +56060,6 @@ func (ec *executionContext) ___Type_interfaces(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_interfaces(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -56864,7 +56092,6 @@ func (ec *executionContext) ___Type_possibleTypes(ctx context.Context, field gra
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_possibleTypes(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -56898,7 +56125,6 @@ func (ec *executionContext) ___Type_enumValues(ctx context.Context, field graphq
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_enumValues(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -56943,7 +56169,6 @@ func (ec *executionContext) ___Type_inputFields(ctx context.Context, field graph
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_inputFields(ctx context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -56987,7 +56212,6 @@ func (ec *executionContext) ___Type_ofType(ctx context.Context, field graphql.Co
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_ofType(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	fc = &graphql.FieldContext{
 		Object:     "__Type",
@@ -57020,7 +56244,6 @@ func (ec *executionContext) ___Type_isOneOf(ctx context.Context, field graphql.C
 		false,
 	)
 }
-
 func (ec *executionContext) fieldContext___Type_isOneOf(_ context.Context, field graphql.CollectedField) (fc *graphql.FieldContext, err error) {
 	return graphql.NewScalarFieldContext("__Type", field, true, false, "Boolean")
 }
@@ -60184,6 +59407,92 @@ func UnmarshalPauseRolloutInput(ctx context.Context, raw any) (PauseRolloutInput
 	return out, err
 }
 
+func (ec *executionContext) unmarshalInputPortMappingInput(ctx context.Context, obj any) (model.PortMapping, error) {
+	var it model.PortMapping
+	if obj == nil {
+		return it, nil
+	}
+
+	asMap := map[string]any{}
+	for k, v := range obj.(map[string]any) {
+		asMap[k] = v
+	}
+
+	if _, present := asMap["port"]; !present {
+		asMap["port"] = 0
+	}
+	if _, present := asMap["target"]; !present {
+		asMap["target"] = 0
+	}
+	if _, present := asMap["count"]; !present {
+		asMap["count"] = 1
+	}
+	if _, present := asMap["protocol"]; !present {
+		asMap["protocol"] = "TCP"
+	}
+	if _, present := asMap["address"]; !present {
+		asMap["address"] = ""
+	}
+
+	fieldsInOrder := [...]string{"port", "target", "count", "protocol", "address"}
+	for _, k := range fieldsInOrder {
+		v, ok := asMap[k]
+		if !ok {
+			continue
+		}
+		switch k {
+		case "port":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("port"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Port = data
+		case "target":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("target"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Target = data
+		case "count":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("count"))
+			data, err := ec.unmarshalOInt2int(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Count = data
+		case "protocol":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("protocol"))
+			data, err := ec.unmarshalOPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortProtocol(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Protocol = data
+		case "address":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("address"))
+			data, err := ec.unmarshalOString2string(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Address = data
+		}
+	}
+	return it, nil
+}
+
+// UnmarshalPortMappingInput unmarshals raw into the PortMappingInput input type, using the
+// unmarshaler bound to ctx's request. Call it from a resolver to decode an input
+// object that was not passed as a field argument.
+//
+// ctx must come from a gqlgen request; outside one there is no unmarshaler to use
+// and the returned error says so.
+func UnmarshalPortMappingInput(ctx context.Context, raw any) (model.PortMapping, error) {
+	var out model.PortMapping
+	err := graphql.UnmarshalNamedInputFromContext(ctx, "PortMappingInput", raw, &out)
+	return out, err
+}
+
 func (ec *executionContext) unmarshalInputPublishInput(ctx context.Context, obj any) (model.Published, error) {
 	var it model.Published
 	if obj == nil {
@@ -60723,7 +60032,7 @@ func (ec *executionContext) unmarshalInputRegisterServiceInput(ctx context.Conte
 		asMap["requestId"] = ""
 	}
 
-	fieldsInOrder := [...]string{"instanceId", "name", "port", "publish", "checks", "registerWhenStable", "stableFor", "requireReachable", "requestId"}
+	fieldsInOrder := [...]string{"instanceId", "name", "port", "publish", "ports", "checks", "registerWhenStable", "stableFor", "requireReachable", "requestId"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -60758,6 +60067,13 @@ func (ec *executionContext) unmarshalInputRegisterServiceInput(ctx context.Conte
 				return it, err
 			}
 			it.Publish = data
+		case "ports":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("ports"))
+			data, err := ec.unmarshalOPortMappingInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Ports = data
 		case "checks":
 			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("checks"))
 			data, err := ec.unmarshalOCheckInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐCheckᚄ(ctx, v)
@@ -62171,7 +61487,7 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 		asMap[k] = v
 	}
 
-	fieldsInOrder := [...]string{"stopGrace", "mountFiles", "init", "readOnly", "tmpfs", "shmSizeMb", "devices", "capDrop", "noNewPrivileges", "groupAdd", "pidsLimit", "ulimits", "sysctls", "tty", "hostname", "extraHosts", "dns", "dnsSearch", "dnsOptions"}
+	fieldsInOrder := [...]string{"stopGrace", "mountFiles", "init", "readOnly", "tmpfs", "shmSizeMb", "devices", "capDrop", "noNewPrivileges", "groupAdd", "pidsLimit", "ulimits", "sysctls", "tty", "hostname", "extraHosts", "dns", "dnsSearch", "dnsOptions", "ports"}
 	for _, k := range fieldsInOrder {
 		v, ok := asMap[k]
 		if !ok {
@@ -62311,6 +61627,13 @@ func (ec *executionContext) unmarshalInputRuntimeInput(ctx context.Context, obj 
 				return it, err
 			}
 			it.DNSOptions = data
+		case "ports":
+			ctx := graphql.WithPathContext(ctx, graphql.NewPathWithField("ports"))
+			data, err := ec.unmarshalOPortMappingInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx, v)
+			if err != nil {
+				return it, err
+			}
+			it.Ports = data
 		}
 	}
 	return it, nil
@@ -65923,6 +65246,11 @@ func (ec *executionContext) _DeployServicePayload(ctx context.Context, sel ast.S
 		case "service":
 			out.Values[i] = ec._DeployServicePayload_service(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
+		case "warnings":
+			out.Values[i] = ec._DeployServicePayload_warnings(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
 				out.Invalids++
 			}
 		case "revision":
@@ -69568,6 +68896,64 @@ func (ec *executionContext) _PlannedVolume(ctx context.Context, sel ast.Selectio
 	return out
 }
 
+var portMappingImplementors = []string{"PortMapping"}
+
+func (ec *executionContext) _PortMapping(ctx context.Context, sel ast.SelectionSet, obj *model.PortMapping) graphql.Marshaler {
+	fields := graphql.CollectFields(ec.OperationContext, sel, portMappingImplementors)
+
+	out := graphql.NewFieldSet(fields)
+	deferred := graphql.NewDeferredGroup(ctx)
+	for i, field := range fields {
+		switch field.Name {
+		case "__typename":
+			out.Values[i] = graphql.MarshalString("PortMapping")
+		case "port":
+			out.Values[i] = ec._PortMapping_port(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "target":
+			out.Values[i] = ec._PortMapping_target(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "count":
+			out.Values[i] = ec._PortMapping_count(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "protocol":
+			out.Values[i] = ec._PortMapping_protocol(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "address":
+			out.Values[i] = ec._PortMapping_address(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		case "assigned":
+			out.Values[i] = ec._PortMapping_assigned(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
+		default:
+			panic("unknown field " + strconv.Quote(field.Name))
+		}
+	}
+	out.Dispatch(ctx)
+	if out.Invalids > 0 {
+		return graphql.Null
+	}
+
+	if n := len(deferred.Defers); n > 0 {
+		atomic.AddInt32(&ec.Deferred, int32(min(n, math.MaxInt32)))
+		ec.ProcessDeferredGroup(deferred)
+	}
+
+	return out
+}
+
 var publishedImplementors = []string{"Published"}
 
 func (ec *executionContext) _Published(ctx context.Context, sel ast.SelectionSet, obj *model.Published) graphql.Marshaler {
@@ -70762,6 +70148,11 @@ func (ec *executionContext) _ReleaseSpec(ctx context.Context, sel ast.SelectionS
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "ports":
+			out.Values[i] = ec._ReleaseSpec_ports(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
+				out.Invalids++
+			}
 		case "checks":
 			out.Values[i] = ec._ReleaseSpec_checks(ctx, field, obj)
 			if out.Values[i] == graphql.Null {
@@ -71927,6 +71318,11 @@ func (ec *executionContext) _Runtime(ctx context.Context, sel ast.SelectionSet, 
 			if out.Values[i] == graphql.RequiredNull {
 				out.Invalids++
 			}
+		case "ports":
+			out.Values[i] = ec._Runtime_ports(ctx, field, obj)
+			if out.Values[i] == graphql.RequiredNull {
+				out.Invalids++
+			}
 		default:
 			panic("unknown field " + strconv.Quote(field.Name))
 		}
@@ -72310,6 +71706,11 @@ func (ec *executionContext) _Service(ctx context.Context, sel ast.SelectionSet, 
 		case "publish":
 			out.Values[i] = ec._Service_publish(ctx, field, obj)
 			if out.Values[i] == graphql.RequiredNull {
+				atomic.AddUint32(&out.Invalids, 1)
+			}
+		case "ports":
+			out.Values[i] = ec._Service_ports(ctx, field, obj)
+			if out.Values[i] == graphql.Null {
 				atomic.AddUint32(&out.Invalids, 1)
 			}
 		case "checks":
@@ -76683,6 +76084,31 @@ func (ec *executionContext) marshalNPlannedVolume2ᚖgithubᚗcomᚋmusterᚑclo
 	return ec._PlannedVolume(ctx, sel, v)
 }
 
+func (ec *executionContext) marshalNPortMapping2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMapping(ctx context.Context, sel ast.SelectionSet, v model.PortMapping) graphql.Marshaler {
+	return ec._PortMapping(ctx, sel, &v)
+}
+
+func (ec *executionContext) marshalNPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx context.Context, sel ast.SelectionSet, v []model.PortMapping) graphql.Marshaler {
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNPortMapping2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMapping(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalNPortMappingInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMapping(ctx context.Context, v any) (model.PortMapping, error) {
+	res, err := ec.unmarshalInputPortMappingInput(ctx, v)
+	return res, graphql.ErrorOnPath(ctx, err)
+}
+
 func (ec *executionContext) unmarshalNPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortProtocol(ctx context.Context, v any) (model.PortProtocol, error) {
 	tmp, err := graphql.UnmarshalString(v)
 	res := model.PortProtocol(tmp)
@@ -79172,6 +78598,42 @@ func (ec *executionContext) marshalOPeers2ᚖgithubᚗcomᚋmusterᚑcloudᚋmus
 		return graphql.Null
 	}
 	return ec._Peers(ctx, sel, v)
+}
+
+func (ec *executionContext) marshalOPortMapping2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx context.Context, sel ast.SelectionSet, v []model.PortMapping) graphql.Marshaler {
+	if v == nil {
+		return graphql.Null
+	}
+	ret := graphql.MarshalSliceConcurrently(ctx, len(v), 0, false, func(ctx context.Context, i int) graphql.Marshaler {
+		fc := graphql.GetFieldContext(ctx)
+		fc.Result = &v[i]
+		return ec.marshalNPortMapping2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMapping(ctx, sel, v[i])
+	})
+
+	for _, e := range ret {
+		if e == graphql.Null {
+			return graphql.Null
+		}
+	}
+
+	return ret
+}
+
+func (ec *executionContext) unmarshalOPortMappingInput2ᚕgithubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMappingᚄ(ctx context.Context, v any) ([]model.PortMapping, error) {
+	if v == nil {
+		return nil, nil
+	}
+	vSlice := graphql.CoerceList(v)
+	var err error
+	res := make([]model.PortMapping, len(vSlice))
+	for i := range vSlice {
+		ctx := graphql.WithPathContext(ctx, graphql.NewPathWithIndex(i))
+		res[i], err = ec.unmarshalNPortMappingInput2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortMapping(ctx, vSlice[i])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
 }
 
 func (ec *executionContext) unmarshalOPortProtocol2githubᚗcomᚋmusterᚑcloudᚋmusterᚋmodelᚐPortProtocol(ctx context.Context, v any) (model.PortProtocol, error) {

@@ -109,12 +109,16 @@ models:
     model: github.com/muster-cloud/muster/model.RegistryLogin
   PublishInput:
     model: github.com/muster-cloud/muster/model.Published
+  PortMappingInput:
+    model: github.com/muster-cloud/muster/model.PortMapping
   CheckInput:
     model: github.com/muster-cloud/muster/model.Check
   CheckResultInput:
     model: github.com/muster-cloud/muster/model.CheckResult
   RestartPolicyInput:
     model: github.com/muster-cloud/muster/model.RestartPolicy
+  FileMountInput:
+    model: github.com/muster-cloud/muster/model.FileMount
   RuntimeInput:
     model: github.com/muster-cloud/muster/model.Runtime
   RegistrationSpecInput:

@@ -96,6 +96,7 @@ func (a *Agent) pass(ctx context.Context) (due map[string]step, drain time.Durat
 	a.wantServices(machines)
 	due, drain, settled := a.choose(machines, wasBusy)
 	unused = a.retire(machines)
+	a.deleteUnusedMountedFiles(machines)
 	if settled {
 		a.saveRevive()
 	}
@@ -130,7 +131,9 @@ func (a *Agent) lookAgain(ctx context.Context) {
 
 // choose returns the steps that are due. drain is the time until the next machine has drained; 0: none drains. settled
 // reports whether fewer machines have to be started again than before.
-func (a *Agent) choose(machines []driver.Status, wasBusy map[string]step) (due map[string]step, drain time.Duration, settled bool) {
+func (a *Agent) choose(
+	machines []driver.Status, wasBusy map[string]step,
+) (due map[string]step, drain time.Duration, settled bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	due = map[string]step{}
@@ -210,7 +213,8 @@ func (a *Agent) work(ctx, working context.Context, slots chan struct{}, disk str
 		a.passDue.raise()
 		a.reportDue.raise()
 	}()
-	if !a.pull(ctx, s) || !a.awaitVolumes(ctx, s) { // before taking a slot, so that other steps need not wait
+	// Before taking a slot, so that other steps need not wait.
+	if !a.pull(ctx, s) || !a.fetchMountedFiles(ctx, s) || !a.awaitVolumes(ctx, s) {
 		return
 	}
 	select {
@@ -309,6 +313,7 @@ func specOf(s step) (driver.Spec, error) {
 		Command: w.Command, Env: w.Env, CPUPercent: w.CPULimit, MemoryMB: w.MemLimitMB,
 		Volumes: w.Volumes, DiskLimitMB: w.DiskLimitMB,
 		Entrypoint: w.Entrypoint, Idle: w.Idle, Capabilities: w.Capabilities, Lease: w.Lease,
+		Runtime: w.Runtime,
 	}
 	if spec.Hostname == "" {
 		spec.Hostname = string(w.ID)

@@ -20,6 +20,8 @@ const (
 	FeatureRestic = "restic"
 	// FeatureVolumeIDs is advertised by agents that store an id with each volume, and check it before each use.
 	FeatureVolumeIDs = "volume-ids"
+	// FeatureExtendedMounts covers subpaths, one volume at several paths, mounts below /run, and more than 16 mounts.
+	FeatureExtendedMounts = "extended-mounts"
 )
 
 // MaxFeatures is the maximum number of features of a node.
@@ -30,7 +32,7 @@ func Features() []string {
 	features := append(runtimeFeatures(),
 		architectureFeature+runtime.GOARCH,
 		FeatureLeases, FeatureOCIImages, FeatureRestartOnCheck, FeatureServiceVolumes, FeatureSharedPorts,
-		FeatureUploads, FeatureVolumeTasks,
+		FeatureUploads, FeatureVolumeTasks, FeatureExtendedMounts,
 	)
 	slices.Sort(features)
 	return features

@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"encoding/json"
 	"net/netip"
 	"net/url"
 	"path"
@@ -12,13 +13,14 @@ import (
 
 // The limits of services.
 const (
-	MaxServices     = 64 // of an instance
-	MaxStableFor    = 24 * time.Hour
-	DefaultDrainFor = 5 * time.Second
-	MaxDrainFor     = 10 * time.Minute
-	MaxURLBytes     = 2048
-	DefaultPortFrom = 30000
-	DefaultPortTo   = 32767
+	MaxServices      = 64 // of an instance
+	MaxStableFor     = 24 * time.Hour
+	DefaultDrainFor  = 5 * time.Second
+	MaxDrainFor      = 10 * time.Minute
+	MaxURLBytes      = 2048
+	MaxSettingsBytes = 320 << 10 // of a service as JSON, without the values of variables
+	DefaultPortFrom  = 30000
+	DefaultPortTo    = 32767
 )
 
 // DeployServiceInput has the settings of a service to deploy, into an existing instance or a new one.
@@ -67,7 +69,11 @@ func (in *DeployServiceInput) Validate() error {
 		_, err := in.WithImage(nil)
 		return err
 	}
-	return first(checkEntrypoint(in.Entrypoint), in.withAnyImage().validate())
+	complete := in.withAnyImage()
+	if err := first(checkEntrypoint(in.Entrypoint), complete.resolvePorts(in.Port, nil)); err != nil {
+		return err
+	}
+	return complete.validate()
 }
 
 func (in *DeployServiceInput) validate() error {
@@ -104,10 +110,23 @@ func (in *DeployServiceInput) validate() error {
 		checkWords("command", in.Command),
 		checkSignalIfAny("stopSignal", in.StopSignal),
 		in.Runtime.validate(),
+		in.Runtime.checkMountFiles(in.Volumes),
 		checkEnv(in.Env),
 		exposure{in.Name, in.Port, in.Publish, in.Checks, in.RegisterWhenStable, in.StableFor}.validate(),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
+		in.checkTotalSize(),
 	)
+}
+
+// checkTotalSize refuses settings that would not fit into the record of the service.
+func (in DeployServiceInput) checkTotalSize() error {
+	names := EnvNamesOf(in.Env)
+	in.Env = nil
+	if text, _ := json.Marshal([]any{in, names}); len(text) > MaxSettingsBytes {
+		return Errorf(Invalid, "the settings have %d bytes without the values of variables, at most %d are allowed; "+
+			"shorten labels, commands or annotations", len(text), MaxSettingsBytes)
+	}
+	return nil
 }
 
 func (in *DeployServiceInput) validatePlace() error {
@@ -265,13 +284,32 @@ type RegisterServiceInput struct {
 	StableFor          time.Duration      `json:"stableFor,omitempty"`
 	RequireReachable   bool               `json:"requireReachable,omitempty"`
 	RequestID          string             `json:"requestId,omitempty"`
+	Ports              []PortMapping      `json:"ports,omitempty"` // instead of Publish
+}
+
+// Service returns the settings in the form of a deployment, with complete ports. INVALID: a mapping is invalid.
+func (in *RegisterServiceInput) Service() (*DeployServiceInput, error) {
+	out := &DeployServiceInput{
+		Name:               in.Name,
+		Port:               in.Port,
+		Publish:            in.Publish,
+		Checks:             in.Checks,
+		RegisterWhenStable: in.RegisterWhenStable,
+		StableFor:          in.StableFor,
+		RequireReachable:   in.RequireReachable,
+		Runtime:            Runtime{Ports: in.Ports},
+	}
+	return out, first(checkPorts("ports", in.Ports), out.resolvePorts(in.Port, nil))
 }
 
 // Validate refuses invalid settings.
 func (in *RegisterServiceInput) Validate() error {
+	s, err := in.Service()
 	return first(
 		CheckID("instanceId", string(in.InstanceID)),
-		exposure{in.Name, in.Port, in.Publish, in.Checks, in.RegisterWhenStable, in.StableFor}.validate(),
+		err,
+		checkPorts("ports", s.Runtime.Ports), // a default target can move the end of a range
+		exposure{s.Name, s.Port, s.Publish, s.Checks, s.RegisterWhenStable, s.StableFor}.validate(),
 		CheckText("requestId", in.RequestID, MaxRequestIDBytes),
 	)
 }

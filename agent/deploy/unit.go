@@ -70,6 +70,7 @@ type unit struct {
 	gone     bool                     // the service has been removed completely
 	checking *checking                // nil: no checks run
 	made     string                   // SHA-256 checksum of the artifact; empty: unknown, or none
+	killed   string                   // reason of a kill after the grace period, until a report of the removal has it
 
 	// Only the unit's goroutine uses these.
 	deployed int64     // generation whose files are in place, or that needs none
@@ -86,7 +87,14 @@ type unit struct {
 
 func newUnit(m *Manager, id model.ServiceID) *unit {
 	looked := make(chan struct{})
-	return &unit{m: m, id: id, woken: make(chan struct{}, 1), looked: looked, look: sync.OnceFunc(func() { close(looked) }), since: time.Now()}
+	return &unit{
+		m:      m,
+		id:     id,
+		woken:  make(chan struct{}, 1),
+		looked: looked,
+		look:   sync.OnceFunc(func() { close(looked) }),
+		since:  time.Now(),
+	}
 }
 
 func (u *unit) nudge() {
@@ -160,14 +168,22 @@ func (u *unit) pass(ctx context.Context, w wanted) time.Duration {
 		u.withdraw()
 		u.leave()
 		u.deployed, u.failed, u.down, u.mending = 0, 0, false, u.mending || u.lastPID != 0
-		u.tell(w, model.ServiceReportInput{Status: model.ServicePending, Reason: "its instance does not run", Health: model.HealthBad})
+		u.tell(w, model.ServiceReportInput{
+			Status: model.ServicePending,
+			Reason: "its instance does not run",
+			Health: model.HealthBad,
+		})
 		return 0
 	case s.Announced:
 		u.adopted = true // its process was started by something other than muster
 		u.expose(ctx, w, time.Time{})
 		return u.tellRunning(w, proc.Status{State: proc.Running})
 	case u.m.processes == nil:
-		u.tell(w, model.ServiceReportInput{Status: model.ServiceFailed, Health: model.HealthBad, Reason: "this node cannot run services"})
+		u.tell(w, model.ServiceReportInput{
+			Status: model.ServiceFailed,
+			Health: model.HealthBad,
+			Reason: "this node cannot run services",
+		})
 		return 0
 	case s.Ended || u.failed == s.Generation:
 		return 0
@@ -205,10 +221,21 @@ func (u *unit) remove(ctx context.Context, w wanted) time.Duration {
 		return removeRetry
 	}
 	u.mu.Lock()
-	u.gone, u.known = true, false
+	u.gone = u.killed == "" // else the next report wakes the unit
+	u.known = false
 	u.mu.Unlock()
 	u.m.o.Changed()
 	return 0
+}
+
+// noteKill remembers whether the process was killed after its grace period, because its removal deletes its status.
+func (u *unit) noteKill(status proc.Status) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.killed = ""
+	if status.Overdue {
+		u.killed = status.Reason
+	}
 }
 
 // removeRetry is the pause before files that could not be deleted are tried again.
@@ -238,6 +265,9 @@ func (u *unit) halt(w wanted) time.Duration {
 	r := model.ServiceReportInput{Status: model.ServiceStopping, Health: model.HealthUnknown, ExitCode: status.ExitCode}
 	if status.State == proc.Stopped {
 		r.Status = model.ServiceStopped
+	}
+	if status.Overdue {
+		r.Reason = status.Reason
 	}
 	u.tell(w, r)
 	return 0
@@ -284,7 +314,11 @@ func (u *unit) keep(ctx context.Context, w wanted) time.Duration {
 			u.failed = s.Generation
 			u.withdraw()
 			u.end(w) // a process that still runs belongs to an earlier generation
-			u.tell(w, model.ServiceReportInput{Status: model.ServiceFailed, Health: model.HealthBad, Reason: model.Printable(err.Error(), model.MaxReasonBytes)})
+			u.tell(w, model.ServiceReportInput{
+				Status: model.ServiceFailed,
+				Health: model.HealthBad,
+				Reason: model.Printable(err.Error(), model.MaxReasonBytes),
+			})
 			return 0
 		}
 		u.deployed = s.Generation
@@ -314,7 +348,12 @@ func (u *unit) keep(ctx context.Context, w wanted) time.Duration {
 
 // ofProcess returns the report of a service whose process does not run.
 func ofProcess(p proc.Status) model.ServiceReportInput {
-	r := model.ServiceReportInput{Reason: p.Reason, Restarts: p.Restarts, ExitCode: p.ExitCode, Health: model.HealthUnknown}
+	r := model.ServiceReportInput{
+		Reason:   p.Reason,
+		Restarts: p.Restarts,
+		ExitCode: p.ExitCode,
+		Health:   model.HealthUnknown,
+	}
 	switch p.State {
 	case proc.Waiting:
 		r.Status, r.Health = model.ServiceRestarting, model.HealthBad
@@ -347,7 +386,13 @@ func (u *unit) spec(w wanted) proc.Spec {
 	if s.DeployURL != "" && len(p.Command) == 0 {
 		p.Command = []string{path.Join(driver.ArtifactsDir, string(s.ID), fileName(s.DeployURL))}
 	}
-	return proc.Spec{ProcessSpec: p, Generation: s.Generation, Artifact: u.artifact(), Restart: s.Restart, Stop: u.stopOf(w)}
+	return proc.Spec{
+		ProcessSpec: p,
+		Generation:  s.Generation,
+		Artifact:    u.artifact(),
+		Restart:     s.Restart,
+		Stop:        u.stopOf(w),
+	}
 }
 
 // tell stores the report. It calls Changed if the report or the status of a check differs from the last one.
@@ -382,7 +427,18 @@ func (u *unit) report(machine string) (model.ServiceReportInput, bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if s := u.want.service; s != nil && s.Desired == model.WantTerminated && !u.gone && u.want.machine == machine {
-		return model.ServiceReportInput{ID: u.id, Generation: s.Generation, Status: model.ServiceRemoving, Health: model.HealthUnknown}, true
+		reason := u.killed
+		if reason != "" {
+			u.killed = ""
+			u.nudge()
+		}
+		return model.ServiceReportInput{
+			ID:         u.id,
+			Generation: s.Generation,
+			Status:     model.ServiceRemoving,
+			Health:     model.HealthUnknown,
+			Reason:     reason,
+		}, true
 	}
 	if !u.known || u.machine != machine {
 		return model.ServiceReportInput{}, false

@@ -1,16 +1,19 @@
 package nspawn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/muster-cloud/muster/agent/driver"
+	"github.com/muster-cloud/muster/model"
 )
 
 // resolversFile has the texts of /etc/resolv.conf that a running machine was given since its start.
@@ -31,7 +34,8 @@ func (d *Driver) UpdateResolvers(ctx context.Context) error {
 	}
 	var errs []error
 	for _, m := range all {
-		if m.State != driver.Running || m.Spec.Addr == "" {
+		hides := func(f model.FileMount) bool { return model.Within("/"+resolvConf, f.Path) }
+		if m.State != driver.Running || m.Spec.Addr == "" || slices.ContainsFunc(m.Spec.Runtime.MountFiles, hides) {
 			continue
 		}
 		if err := d.updateResolver(ctx, d.machine(m.Spec.Machine), text); err != nil && ctx.Err() == nil {
@@ -53,7 +57,12 @@ func (d *Driver) updateResolver(ctx context.Context, m machine, text string) err
 	if err != nil || unknown != nil { // a damaged record is reported elsewhere
 		return nil
 	}
-	root, err := os.OpenRoot(fmt.Sprintf("/proc/%d/root", p.Leader.PID))
+	path := fmt.Sprintf("/proc/%d/root", p.Leader.PID)
+	if orZero(r.Spec.Runtime.ReadOnly) { // the mount that systemd-nspawn was given is writable
+		dir, _ := filepath.EvalSymlinks(m.dir()) // an absolute link would lead back to the agent's mounts
+		path = fmt.Sprintf("/proc/%d/root%s/root", p.Nspawn.PID, cmp.Or(dir, m.dir()))
+	}
+	root, err := os.OpenRoot(path)
 	if err != nil { // it has just ended
 		return nil
 	}
@@ -61,7 +70,8 @@ func (d *Driver) updateResolver(ctx context.Context, m machine, text string) err
 	if !p.Leader.alive() { // the PID may belong to another process
 		return nil
 	}
-	given := []string{r.ResolvConf}
+	text = withDNS(text, r.Spec.Runtime)
+	given := []string{withDNS(r.ResolvConf, r.Spec.Runtime)}
 	_ = m.read(resolversFile, &given) // missing until the first change
 	now, err := readResolver(root)
 	first := r.ResolvLater && !exists(m.path(resolversFile))

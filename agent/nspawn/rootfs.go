@@ -45,6 +45,20 @@ func (r rootfs) has(path string) bool {
 	return err == nil && f.Close() == nil
 }
 
+// modeOf returns the permission bits of a path, or a default if it is missing.
+func (r rootfs) modeOf(path string, missing uint32) uint32 {
+	f, err := r.locate(path)
+	if err != nil {
+		return missing
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return missing
+	}
+	return statOf(info).Mode & 0o7777
+}
+
 // dir opens a directory. It returns nil if the path does not lead to a directory.
 func (r rootfs) dir(path string) (*os.Root, error) {
 	f, err := r.locate(path + "/")
@@ -126,7 +140,7 @@ func (r rootfs) complete(launch record) error {
 	if err := r.setHostname(launch.Spec); err != nil { // a machine must start with a full disk too
 		fmt.Fprintln(os.Stderr, "the host name was not written to /etc:", err)
 	}
-	if err := r.checkMountPoints(launch.Spec.Volumes); err != nil {
+	if err := errors.Join(r.checkMountPoints(launch.Spec.Volumes), r.checkFileMounts(launch)); err != nil {
 		return err
 	}
 	if launch.Init != nil {
@@ -146,12 +160,19 @@ func (r rootfs) complete(launch record) error {
 // machineID matches the contents of /etc/machine-id that systemd-nspawn accepts, and one of only zeros.
 var machineID = regexp.MustCompile(`^(|[0-9a-f]{32}\n?)$`)
 
-// completeContainer creates /tmp if the image lacks it, and empties a machine ID that systemd-nspawn would refuse.
+// completeContainer creates the files that Docker adds to an image, and empties a machine ID that systemd-nspawn would
+// refuse.
 func (r rootfs) completeContainer() error {
 	if os.Mkdir(string(r)+"/tmp", 0o700) == nil {
 		if err := os.Chmod(string(r)+"/tmp", fs.ModeSticky|0o777); err != nil {
 			return err
 		}
+	}
+	// These may exist, and a machine must start with a full disk too.
+	_ = unix.Mknod(string(r)+"/.dockerenv", unix.S_IFREG|0o644, 0)
+	if etc, _ := r.dir("/etc"); etc != nil {
+		_ = etc.Symlink("/proc/mounts", "mtab")
+		_ = etc.Close()
 	}
 	id, err := r.text("/etc/machine-id", 64)
 	if err != nil || !machineID.MatchString(id) || strings.HasPrefix(id, strings.Repeat("0", 32)) {
@@ -178,7 +199,7 @@ func (r rootfs) isRun(path string) bool {
 func (r rootfs) checkMountPoints(volumes []model.VolumeMount) error {
 	for _, v := range volumes {
 		hides := func(o model.VolumeMount) bool { return o.Path != v.Path && model.Within(v.Path, o.Path) }
-		if v.Name == "" || slices.ContainsFunc(volumes, hides) {
+		if v.Name == "" || v.Subpath != "" || slices.ContainsFunc(volumes, hides) {
 			continue
 		}
 		if f, err := r.locate(v.Path + "/"); err == nil {

@@ -175,7 +175,15 @@ func (k *keeper) halt(ctx context.Context, w want) error {
 			return err
 		}
 	}
-	k.tell(k.describe(p, Stopped, p.Reason))
+	status := k.describe(p, Stopped, p.Reason)
+	if p.Overdue {
+		status.Overdue = true
+		status.Reason = model.KilledAfterGrace(w.stop.Grace)
+		if !k.current().Overdue {
+			k.s.o.Logger.Warn("a process was killed after its grace period", "process", k.ref.String())
+		}
+	}
+	k.tell(status)
 	return nil
 }
 

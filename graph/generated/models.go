@@ -138,6 +138,8 @@ type DeployAppPayload struct {
 type DeployServicePayload struct {
 	// The service.
 	Service *model.Service `json:"service,omitempty"`
+	// The effects of its ports that may be unexpected. Its instance has the warnings about volumes.
+	Warnings []*model.Warning `json:"warnings"`
 	// The revision at which the change was committed.
 	Revision int64 `json:"revision"`
 }
@@ -220,7 +222,8 @@ type LogoutRegistryPayload struct {
 }
 
 // Write operations.
-type Mutation struct{}
+type Mutation struct {
+}
 
 // The input of `pauseRollout`.
 type PauseRolloutInput struct {
@@ -245,7 +248,8 @@ type PullImagePayload struct {
 }
 
 // Read operations.
-type Query struct{}
+type Query struct {
+}
 
 // The result of `recoverApp`.
 type RecoverAppPayload struct {
@@ -696,7 +700,8 @@ type StopServicePayload struct {
 }
 
 // Streams of events. The `…Changes` streams deliver each change exactly once and resume from a cursor.
-type Subscription struct{}
+type Subscription struct {
+}
 
 // The instance to terminate.
 type TerminateInstanceInput struct {

@@ -23,6 +23,8 @@ type Group struct {
 	// Inner is set for a group inside that of a machine. Create then fails if the machine's group is gone, instead of
 	// bringing it back for good.
 	Inner bool `json:"inner,omitempty"`
+	// Limits are set by Create, unless they are zero.
+	Limits Limits `json:"limits,omitzero"`
 }
 
 // all returns the directories without duplicates: v1 controllers may share a hierarchy.
@@ -50,10 +52,23 @@ func (g Group) Create() error {
 			return fmt.Errorf("create cgroup: %w", err)
 		}
 	}
-	if !g.V2 {
+	if g.V2 {
+		err := g.delegate()
+		if errors.Is(err, unix.EBUSY) && g.Inner && filepath.Base(g.Parent().Dirs[unified]) == payloadGroup {
+			err = g.vacatePayload()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if g.Limits == (Limits{}) {
 		return nil
 	}
-	return g.delegate()
+	// A booted systemd may turn off the controller at any time. The quota of the machine still binds.
+	if err := g.LimitCPU(g.Limits); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return g.LimitSpace(g.Limits)
 }
 
 // delegate enables the controllers for the group, level by level from Base.
@@ -66,7 +81,8 @@ func (g Group) delegate() error {
 	for _, part := range strings.Split(rel, string(filepath.Separator)) {
 		err := write(filepath.Join(dir, "cgroup.subtree_control"), "+"+strings.Join(controllers(), " +"))
 		if errors.Is(err, unix.EBUSY) {
-			return fmt.Errorf("cgroup %s contains processes, so its controllers cannot be delegated: run the agent as a separate unit with Delegate=yes: %w", dir, err)
+			return fmt.Errorf("cgroup %s contains processes, so its controllers cannot be delegated: "+
+				"run the agent as a separate unit with Delegate=yes: %w", dir, err)
 		}
 		if err != nil {
 			return err

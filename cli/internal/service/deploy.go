@@ -61,8 +61,15 @@ func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			mounts, err := spec.ReadLocalMounts(cli, &d.Origin, d.File, input.Runtime.MountFiles)
+			if err != nil {
+				return err
+			}
 			api, err := cli.Connect()
 			if err != nil {
+				return err
+			}
+			if err := mounts.Upload(c.Context(), cli, api); err != nil {
 				return err
 			}
 			if d.Upload != "" {
@@ -71,7 +78,9 @@ func serviceDeployCommand(cli *kit.CLI) *cobra.Command {
 				}
 			}
 			service, err := image.CallAfterPull(c.Context(), cli, api, input.Image, func() (*client.Service, error) {
-				return api.DeployService(c.Context(), input)
+				service, warnings, err := api.DeployServiceWithWarnings(c.Context(), input)
+				volume.PrintWarnings(cli, warnings)
+				return service, err
 			})
 			if err != nil {
 				return d.Origin.ExplainError(err)

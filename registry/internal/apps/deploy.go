@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/muster-cloud/muster/model"
 	"github.com/muster-cloud/muster/registry/internal/catalog"
@@ -36,7 +37,14 @@ func (r *Area) DeployApp(ctx context.Context, in model.DeployAppInput) (*Deploym
 			return nil, err
 		}
 	}
+	noFile := r.identifyMountedFiles(ctx, &in)
+	if noFile == nil {
+		noFile = r.catalog.RetainMountedFiles(in.Runtime.MountFiles)
+	}
 	return r.rollOut(ctx, request, func(v View, w *Writes) (*Deployment, error) {
+		if noFile != nil { // only here, because a repeated requestId needs no file
+			return nil, noFile
+		}
 		return r.deployApp(v, w, &in, model.PrincipalOf(ctx).Actor().Name)
 	})
 }
@@ -46,6 +54,13 @@ func (r *Area) checkDeployment(ctx context.Context, in *model.DeployAppInput) er
 		return err
 	}
 	return r.fleet.CheckTTLs(in.RegisterWhenStable)
+}
+
+// identifyMountedFiles replaces the checksums of an input's mounted files by ids.
+func (r *Area) identifyMountedFiles(ctx context.Context, in *model.DeployAppInput) (err error) {
+	app := r.View().AppAt(model.AppPath(in.Project, in.Name))
+	in.Runtime.MountFiles, err = r.catalog.IdentifyMountedFiles(ctx, app, in.Runtime.MountFiles)
+	return err
 }
 
 // provideFiles pulls the image that a deployment names if the cluster lacks it, and retains its upload.
@@ -111,6 +126,11 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 		return nil, model.InvalidField("command", "there is no app %s yet, and nothing says what it should run; "+
 			"give an image, files or a command, or see the list of apps", model.AppPath(in.Project, in.Name))
 	}
+	if before == nil {
+		if err := checkFeedName(v, a); err != nil {
+			return nil, err
+		}
+	}
 	release, err := r.merge(v, a, base, in)
 	if err != nil {
 		return nil, err
@@ -124,6 +144,7 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 	if review.Refusal != nil {
 		return nil, review.Refusal
 	}
+	review.Warnings = append(review.Warnings, release.PortWarnings()...)
 	out.Volumes, out.Warnings = review.Volumes, review.WarningsExcept(in.Acknowledge)
 	if isNew {
 		r.addRelease(v, w, a, release, actor)
@@ -140,6 +161,25 @@ func (r *Area) deployApp(v View, w *Writes, in *model.DeployAppInput, actor stri
 		r.WriteChangedApp(w, a, "its settings were changed")
 	}
 	return out, nil
+}
+
+// checkFeedName refuses a new app that would share its entries in the discovery feed with another app.
+func checkFeedName(v View, a *model.App) error {
+	spellings := func(name string) []string {
+		if _, bare, _ := strings.Cut(name, "-"); model.FeedName(bare) == name {
+			return []string{name, bare}
+		}
+		return []string{name, model.FeedName(name)}
+	}
+	for _, project := range spellings(a.Project) {
+		for _, name := range spellings(a.Name) {
+			if other := v.AppAt(model.AppPath(project, name)); other != nil {
+				return model.InvalidField("name", "the app %s has the same name in the discovery feed; choose another name",
+					core.AppPath(other))
+			}
+		}
+	}
+	return nil
 }
 
 // merge applies the input to a, and returns the release that results from base and the input.

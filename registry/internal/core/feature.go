@@ -16,6 +16,9 @@ func RequiredFeatures(i *model.Instance, services ...*model.Service) (features [
 	if len(i.AddedCapabilities) > 0 {
 		features = append(features, model.FeatureOCIImages)
 	}
+	if model.NeedsExtendedMounts(i.Volumes) {
+		features = append(features, model.FeatureExtendedMounts)
+	}
 	if i.Lease > 0 {
 		features = append(features, model.FeatureLeases)
 	}

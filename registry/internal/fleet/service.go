@@ -32,15 +32,23 @@ func (r *Area) DeployService(ctx context.Context, in model.DeployServiceInput) (
 			return nil, 0, err
 		}
 	}
-	noUpload := r.catalog.RetainUpload(in.DeployURL)
-	return r.createService(ctx, in.RequestID, in, func(v View, w *Writes) (*model.Service, error) {
+	requested := in
+	if in.Runtime.MountFiles, err = r.catalog.IdentifyMountedFiles(ctx, nil, in.Runtime.MountFiles); err != nil {
+		return nil, 0, err
+	}
+	noUpload := cmp.Or(r.catalog.RetainUpload(in.DeployURL), r.catalog.RetainMountedFiles(in.Runtime.MountFiles))
+	return r.createService(ctx, in.RequestID, requested, func(v View, w *Writes) (*model.Service, error) {
 		if noUpload != nil { // only here, because a repeated requestId needs no upload
 			return nil, noUpload
 		}
 		if in.InstanceID == nil {
 			return r.deployWithInstance(v, w, &in)
 		}
-		s := r.NewService(v, &in)
+		complete, err := in.WithImage(nil)
+		if err != nil {
+			return nil, err
+		}
+		s := r.NewService(v, &complete)
 		i, err := hosting(v, *in.InstanceID, s)
 		if err != nil {
 			return nil, err
@@ -87,11 +95,11 @@ func (r *Area) RegisterService(ctx context.Context, in model.RegisterServiceInpu
 		return nil, 0, err
 	}
 	return r.createService(ctx, in.RequestID, in, func(v View, w *Writes) (*model.Service, error) {
-		s := r.NewService(v, &model.DeployServiceInput{
-			Name: in.Name, Port: in.Port, Publish: in.Publish, Checks: in.Checks,
-			RegisterWhenStable: completed(in.RegisterWhenStable),
-			StableFor:          in.StableFor, RequireReachable: in.RequireReachable,
-		})
+		complete, err := in.Service()
+		if err != nil {
+			return nil, err
+		}
+		s := r.NewService(v, complete)
 		s.Announced = true
 		i, err := hosting(v, in.InstanceID, s)
 		if err != nil {
@@ -242,7 +250,7 @@ func (r *Area) AttachService(v View, s *model.Service, i *model.Instance) error 
 	} else {
 		s.StatusReason = "its instance is " + string(i.Status)
 	}
-	s.NeverPublished, s.FixedPort = true, s.Publish != nil && s.Publish.Port != 0
+	s.NeverPublished, s.FixedPort = true, s.RequestsFixedPort()
 	return r.givePort(v, s, i)
 }
 

@@ -217,6 +217,14 @@ export type PublishInput = {
   address?: InputMaybe<Scalars['String']['input']>;
 };
 
+export type PortMappingInput = {
+  port?: InputMaybe<Scalars['Int']['input']>;
+  target?: InputMaybe<Scalars['Int']['input']>;
+  count?: InputMaybe<Scalars['Int']['input']>;
+  protocol?: InputMaybe<PortProtocol>;
+  address?: InputMaybe<Scalars['String']['input']>;
+};
+
 export type CheckKind = 'EXEC' | 'HTTP' | 'TCP' | 'TTL' | 'HEALTHCHECK';
 
 export type CheckStatus = 'OK' | 'WARNING' | 'CRITICAL' | 'UNKNOWN';
@@ -254,6 +262,35 @@ export type RestartPolicyInput = {
 
 export type RuntimeInput = {
   stopGrace?: InputMaybe<Scalars['Duration']['input']>;
+  mountFiles?: InputMaybe<Array<FileMountInput>>;
+  init?: InputMaybe<Scalars['Boolean']['input']>;
+  readOnly?: InputMaybe<Scalars['Boolean']['input']>;
+  tmpfs?: InputMaybe<Array<Scalars['String']['input']>>;
+  shmSizeMb?: InputMaybe<Scalars['Int']['input']>;
+  devices?: InputMaybe<Array<Scalars['String']['input']>>;
+  capDrop?: InputMaybe<Array<Scalars['String']['input']>>;
+  noNewPrivileges?: InputMaybe<Scalars['Boolean']['input']>;
+  groupAdd?: InputMaybe<Array<Scalars['String']['input']>>;
+  pidsLimit?: InputMaybe<Scalars['Int']['input']>;
+  ulimits?: InputMaybe<Array<Scalars['String']['input']>>;
+  sysctls?: InputMaybe<Array<Scalars['String']['input']>>;
+  tty?: InputMaybe<Scalars['Boolean']['input']>;
+  hostname?: InputMaybe<Scalars['String']['input']>;
+  extraHosts?: InputMaybe<Array<Scalars['String']['input']>>;
+  dns?: InputMaybe<Array<Scalars['String']['input']>>;
+  dnsSearch?: InputMaybe<Array<Scalars['String']['input']>>;
+  dnsOptions?: InputMaybe<Array<Scalars['String']['input']>>;
+  ports?: InputMaybe<Array<PortMappingInput>>;
+};
+
+export type FileMountInput = {
+  path: Scalars['String']['input'];
+  sha256?: InputMaybe<Scalars['String']['input']>;
+  id?: InputMaybe<Scalars['String']['input']>;
+  writable?: InputMaybe<Scalars['Boolean']['input']>;
+  uid?: InputMaybe<Scalars['Int']['input']>;
+  gid?: InputMaybe<Scalars['Int']['input']>;
+  mode?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RegistrationSpecInput = {
@@ -315,6 +352,7 @@ export type RegisterServiceInput = {
   name: Scalars['String']['input'];
   port?: InputMaybe<Scalars['Int']['input']>;
   publish?: InputMaybe<PublishInput>;
+  ports?: InputMaybe<Array<PortMappingInput>>;
   checks?: InputMaybe<Array<CheckInput>>;
   registerWhenStable?: InputMaybe<Array<RegistrationSpecInput>>;
   stableFor?: InputMaybe<Scalars['Duration']['input']>;
@@ -524,6 +562,7 @@ export type VolumeMountInput = {
   path: Scalars['String']['input'];
   readOnly?: InputMaybe<Scalars['Boolean']['input']>;
   shared?: InputMaybe<Scalars['Boolean']['input']>;
+  subpath?: InputMaybe<Scalars['String']['input']>;
 };
 
 export type RemoveVolumeInput = {

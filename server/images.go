@@ -30,6 +30,8 @@ const (
 	uploadSilence = time.Hour
 	// uploadLook is the interval at which a paused upload is checked for an invalid access key.
 	uploadLook = time.Second
+	// uploadLinger is the time that a client has to read the refusal of an upload.
+	uploadLinger = 3 * time.Second
 	// imageSweep is the interval at which unused archives are garbage-collected.
 	imageSweep = time.Minute
 )
@@ -60,6 +62,7 @@ func (t *term) putImage() http.Handler {
 		if err != nil {
 			t.registry.AuditRefused(model.PrincipalOf(r.Context()), err)
 			t.refuseTransfer(w, err)
+			t.linger(w)
 			return
 		}
 		body, err := json.Marshal(image)
@@ -190,6 +193,19 @@ func (t *term) refuseTransfer(w http.ResponseWriter, err error) {
 		return
 	}
 	writeError(w, known)
+}
+
+// linger sends the refusal of an upload and keeps the connection open for uploadLinger. Closing a socket with unread
+// data resets the connection, and a client that still sends would see the reset instead of the refusal.
+func (t *term) linger(w http.ResponseWriter) {
+	if http.NewResponseController(w).Flush() != nil {
+		return
+	}
+	for end := time.Now().Add(uploadLinger); time.Now().Before(end); {
+		if time.Sleep(uploadLinger / 10); t.stopping.Load() {
+			return
+		}
+	}
 }
 
 // getImage sends an archive, or the manifest or a layer of an OCI image:

@@ -37,6 +37,7 @@ func (t *term) putUpload(store func(*http.Request, *http.ResponseController) (mo
 		if err != nil {
 			t.registry.AuditRefused(model.PrincipalOf(r.Context()), err)
 			t.refuseTransfer(w, err)
+			t.linger(w)
 			return
 		}
 		w.Header().Set("Content-Type", "application/json; charset=utf-8")

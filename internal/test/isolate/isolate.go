@@ -18,9 +18,7 @@ import (
 
 // Options configures Run. The lists have names of top-level tests.
 type Options struct {
-	Parallel    int      // tests at once unless -parallel is given; default: three for each processor
 	First       []string // long tests, which start before the others
-	Alone       []string // tests that run after all others, one at a time
 	HostNetwork []string // tests that stay in the machine's network, because they download packages
 	// Around is called in each test's process, and calls run between its set-up and its clean-up. It may be nil.
 	Around func(run func() int) int
@@ -46,10 +44,8 @@ func Run(m *testing.M, o Options) int {
 	if len(names) == 0 {
 		return m.Run() // prints that nothing matches
 	}
-	isAlone := func(name string) bool { return slices.Contains(o.Alone, name) }
 	r := &run{o: o}
-	r.runTests(slices.DeleteFunc(slices.Clone(names), isAlone), parallelism(o))
-	r.runTests(slices.DeleteFunc(names, func(name string) bool { return !isAlone(name) }), 1)
+	r.runTests(names)
 	if r.failed.Load() {
 		fmt.Println(frame() + "FAIL")
 		return 1
@@ -68,14 +64,15 @@ func frame() string {
 	return ""
 }
 
-func parallelism(o Options) int {
-	n := cmp.Or(o.Parallel, 3*runtime.GOMAXPROCS(0))
+// parallelism returns how many tests run at once on a busy machine, and how many while it has idle processors.
+func parallelism() (least, most int) {
+	least, most = runtime.GOMAXPROCS(0)+1, 4*runtime.GOMAXPROCS(0)
 	flag.Visit(func(f *flag.Flag) {
 		if f.Name == "test.parallel" {
-			n, _ = strconv.Atoi(f.Value.String())
+			most, _ = strconv.Atoi(f.Value.String())
 		}
 	})
-	return max(n, 1)
+	return max(min(least, most), 1), most
 }
 
 // selectTests returns the tests that -run and -skip select, in the order in which they start.
@@ -109,17 +106,25 @@ type run struct {
 	output sync.Mutex
 }
 
-func (r *run) runTests(names []string, parallel int) {
-	slots := make(chan struct{}, parallel)
+func (r *run) runTests(names []string) {
+	least, most := parallelism()
+	var running atomic.Int64
+	ended := make(chan struct{}, len(names))
 	var all sync.WaitGroup
 	for _, name := range names {
-		slots <- struct{}{}
+		for int(running.Load()) >= least {
+			if hasIdleProcessor(ended) && int(running.Load()) < most {
+				break
+			}
+		}
 		if r.failed.Load() && flagText("test.failfast") == "true" {
 			break
 		}
+		running.Add(1)
 		all.Go(func() {
 			r.runTest(name)
-			<-slots
+			running.Add(-1)
+			ended <- struct{}{}
 		})
 	}
 	all.Wait()

@@ -41,10 +41,15 @@ git ls-files -z --cached --others --exclude-standard | while IFS= read -r -d '' 
 done | tar --null --files-from=- --create --file=- | tar --extract --file=- --directory="$copy"
 cd "$copy"
 generate
-# Tests of their own know whether the sources of the bundles changed; the build
-# itself is repeated where time is no matter.
-if [ -n "${CI-}" ] && command -v npm >/dev/null; then
+# Tests of their own know whether the sources of the bundles changed. CI also repeats the build, once for each state of
+# its inputs and outputs.
+sum=$(find schema.graphqls server/console graph/transport/audit -type f ! -name '*.go' -exec sha256sum {} + |
+	sort | sha256sum | cut -c1-32)
+verified=${XDG_CACHE_HOME:-$HOME/.cache}/muster-build/bundles/$sum
+rebuilt=
+if [ -n "${CI-}" ] && [ ! -e "$verified" ] && command -v npm >/dev/null; then
 	bundles
+	rebuilt=yes
 fi
 # Another version of Go builds other bytes. A test compares the checksum of the source in any case.
 built_by=$(grep -aoE -m1 'go1\.[0-9]+\.[0-9]+' agent/internal/pid1/program/muster-init.amd64 | sed -n 1p)
@@ -59,5 +64,7 @@ for path in graph client server/console/assets server/console/ui/console/operati
 done
 if [ $status -ne 0 ]; then
 	echo 'generated code is not current: run `make generate` and commit what it changes' >&2
+elif [ -n "$rebuilt" ]; then
+	install -D /dev/null "$verified"
 fi
 exit $status

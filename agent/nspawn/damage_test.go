@@ -266,6 +266,7 @@ func TestDamage_OfWhatRunsInAMachine(t *testing.T) {
 	h := newHost(t)
 	d := h.open()
 	spec := h.spec("a", "trap 'exit 4' TERM; while :; do sleep 0.1; done")
+	launched := time.Now()
 	first := run(t, d, spec)
 	file := filepath.Join(h.state, "machines", spec.Machine, "state.json")
 	whole := state(t, h, spec.Machine, "state.json")
@@ -279,7 +280,9 @@ func TestDamage_OfWhatRunsInAMachine(t *testing.T) {
 				StateDir: h.state, CgroupPrefix: h.prefix + "group", Launcher: testLauncher(), Logger: slog.New(slog.NewTextHandler(&log, nil)),
 			})
 			m := await(t, next, spec.Machine, func(driver.Status) bool { return true })
-			if m.State != driver.Running || m.PID != first.PID || m.Damage != "" || m.Started.Sub(first.Started).Abs() > time.Second {
+			// The recovered time is that of the first process, which starts before the machine is ready.
+			duringLaunch := m.Started.After(launched.Add(-time.Second)) && m.Started.Before(first.Started.Add(time.Second))
+			if m.State != driver.Running || m.PID != first.PID || m.Damage != "" || !duringLaunch {
 				t.Errorf("it is %+v, want %+v", m, first)
 			}
 			if !strings.Contains(log.String(), "machine="+spec.Machine+" file="+file) {

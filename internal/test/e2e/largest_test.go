@@ -11,7 +11,7 @@ import (
 	"github.com/muster-cloud/muster/model"
 )
 
-// largestApp returns an app file with as many variables, labels and mounts as are allowed.
+// largestApp returns an app file with as many variables, labels, mounts and ports as are allowed.
 func largestApp() string {
 	var file strings.Builder
 	list := func(key string, count int, line func(int) string) {
@@ -22,12 +22,12 @@ func largestApp() string {
 	}
 	file.WriteString(`name: 2fauth
 stableFor: 0s
-port: 80
 command: [sh, -c, 'echo $(env | grep -c ^SETTING_) variables, $(grep -c " /data/" /proc/mounts) mounts; exec httpd -f']
 `)
 	list("env", model.MaxEnvEntries, func(i int) string { return fmt.Sprintf("SETTING_%s: v%090d", rand.Text(), i) })
 	list("labels", model.MaxMapEntries, func(i int) string { return fmt.Sprintf("label-%d: v%0200d", i, i) })
 	list("volumes", model.MaxVolumeMounts, func(i int) string { return fmt.Sprintf("- volume-%d:/data/%d", i, i) })
+	list("ports", model.MaxPorts, func(i int) string { return fmt.Sprintf("- %d:%d", 10000+2*i, 80+2*i) })
 	return file.String()
 }
 

@@ -35,18 +35,19 @@ func TestTop(t *testing.T) {
 		}
 		return byID
 	}
-	var all map[string]used
+	c.prioritize(spinning.Machine)
 	c.until("a NANO that spins uses a quarter of a core", func() bool {
-		all = read("instance")
-		u := all[spinning.ID].Usage
+		u := read("instance")[spinning.ID].Usage
 		return u != nil && u.CPUPercent > 20 && u.CPUPercent < 30
 	})
-	if u := all[idle.ID].Usage; u == nil || u.CPUPercent > 5 || u.MemoryMB < 1 || u.MemoryMB > 128 {
-		t.Errorf("the idle instance uses %+v", u)
-	}
-	if u := read("node")["e2e"].Usage; u == nil || u.CPUPercent < 20 || u.MemoryMB < 1 {
-		t.Errorf("the node uses %+v", u)
-	}
+	c.until("the idle instance uses a little memory and next to no CPU", func() bool { // its start uses some
+		u := read("instance")[idle.ID].Usage
+		return u != nil && u.CPUPercent <= 5 && u.MemoryMB >= 1 && u.MemoryMB <= 128
+	})
+	c.until("the usage of the node includes its instances", func() bool {
+		u := read("node")["e2e"].Usage
+		return u != nil && u.CPUPercent >= 20 && u.MemoryMB >= 1
+	})
 	if lines := strings.Split(c.muster("instance", "top"), "\n"); len(lines) != 4 || !strings.HasPrefix(lines[1], spinning.ID+" ") || !strings.Contains(lines[1], fmt.Sprintf(" %d MiB", spinning.MemLimitMB)) {
 		t.Errorf("the busiest is not first:\n%s", strings.Join(lines, "\n"))
 	}

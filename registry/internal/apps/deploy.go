@@ -174,7 +174,8 @@ func checkFeedName(v View, a *model.App) error {
 	for _, project := range spellings(a.Project) {
 		for _, name := range spellings(a.Name) {
 			if other := v.AppAt(model.AppPath(project, name)); other != nil {
-				return model.InvalidField("name", "the app %s has the same name in the discovery feed; choose another name",
+				return model.InvalidField("name",
+					"the app %s has the same name in the discovery feed; choose another name",
 					core.AppPath(other))
 			}
 		}
